@@ -121,22 +121,20 @@ export const UNARY_CALLS_MAX = 16_384;
 export const STREAM_QUEUED_BYTES_MAX = 4 * 1024 * 1024;
 
 /**
- * Bytes of unread responses to a connection's reads at which further reads wait. Bytes that wait
- * for a stream's own flow-control window count only once half of UNREAD_BYTES_MAX is used, and then
- * delay only large responses.
+ * Bytes above which a range in key order is read in pages, at the client's pace. That reads it twice.
+ * Scales with memory (a quarter of a share).
  */
-export const OUTBOX_BYTES_MAX = 4 * 1024 * 1024;
+export const WHOLE_RANGE_BYTES_MAX = 32 * 1024 * 1024;
+
+/** Bytes of keys and values after which a page of a large response or of a RangeStream ends. */
+export const STREAM_PAGE_BYTES = 1024 * 1024;
+
+/** The part of UNREAD_BYTES_MAX that a response takes while it is sent in pages. */
+export const PAGED_RESPONSE_BYTES = 128 * 1024;
 
 /**
- * Milliseconds after which the reads that wait because of OUTBOX_BYTES_MAX fail with Unavailable,
- * if the connection has had room for none of them.
- */
-export const OUTBOX_WAIT_MS_MAX = 20_000;
-
-/**
- * Maximum bytes of unread responses across a gateway's clients, excluding the largest backlog (one
- * response may be RANGE_BYTES_MAX). Beyond it, the gateway ends the stream or connection that has
- * gone longest without reading. Scales with memory (two shares).
+ * Bytes of unread responses across a gateway's clients, excluding the largest backlog, at which large
+ * reads and events wait. Scales with memory (two shares).
  */
 export const UNREAD_BYTES_MAX = 256 * 1024 * 1024;
 

@@ -78,7 +78,37 @@ export type RangeRequest = {
   readonly uncounted: boolean;
   /** Return the pairs encoded as etcd protobuf messages, which a gateway forwards unchanged. */
   readonly asMessages?: boolean;
+  /** Makes the read one page of a larger response. Only a gateway sets it. */
+  readonly hold?: RangeHold;
 };
+
+/** Keeps a range's revision readable on one member, for later reads that name the same hold. */
+export type RangeHold = {
+  /** A random number that the caller has chosen. */
+  readonly id: number;
+  /** Pairs to omit at the start of a range that is not sorted by key. They count for `limit`. */
+  readonly skipCount: number;
+  /** End the hold instead. */
+  readonly isReleased: boolean;
+};
+
+/** Most responses of a member that a compaction cannot interrupt. It may fail further ones. */
+export const HOLDS_MAX = 8_192;
+
+/**
+ * Bytes by which the store may grow while unfinished responses keep a compaction from freeing space,
+ * or half of the remaining quota if that is less. Those responses then fail.
+ */
+export const HOLD_GROWTH_BYTES_MAX = 256 * 1024 * 1024;
+
+/** Milliseconds for which a response that is not being read keeps a compaction from freeing space. */
+export const HOLD_IDLE_MS_MAX = 600_000;
+
+/**
+ * Memory for the keys that are deleted, compacted and created again during unfinished responses.
+ * Beyond it, those responses fail.
+ */
+export const HOLD_TOMBSTONE_BYTES_MAX = 16 * 1024 * 1024;
 
 /** The result of a range request. */
 export type RangeResult = {
@@ -256,4 +286,6 @@ export type LongRead<T> = {
    * again, and Compacted if the revision has been compacted meanwhile.
    */
   readonly step: () => T | ErrorCode | undefined;
+  /** Returns the approximate memory of the partial result. */
+  readonly heldBytes: () => number;
 };

@@ -412,6 +412,10 @@ export type Store = {
    * compactRevision() when no compaction is in progress.
    */
   readonly compactedPhysically: () => number;
+  /** Returns true if the rest of the removal waits for a response that is read in pages. */
+  readonly isSweepHeld: () => boolean;
+  /** Ends the holds (RangeHold) that have delayed the removal too much. Call it regularly. */
+  readonly expireHolds: (nowMs: number, quotaBytes: number) => void;
   /** Returns true if a physical compaction, a hash or a downgrade is waiting for the removal. */
   readonly isCompactionAwaited: () => boolean;
   /** Makes `isCompactionAwaited` true until the revisions compacted so far are removed. */

@@ -21,15 +21,18 @@ export const MEMORY_SHARE_BYTES_MIN: number = 16 * MIB;
 
 /**
  * Bytes budgeted per pair of a range, since even a small pair is several objects on the heap. A
- * range with more pairs than fit into one share of memory fails with ReplyTooLarge.
+ * response that is built whole has at most as many pairs as fit into one share of memory.
  */
 export const MEMORY_PAIR_BYTES = 256;
 
 /**
- * Bytes below the cgroup's limit or the machine's memory from which a member slows down heavy
+ * Bytes below its memory limit from which a member slows down heavy
  * writers and maintenance. They absorb the garbage and the requests that are already on their way.
  */
 export const MEMORY_SPARE_BYTES: number = 128 * MIB;
+
+/** Bytes up to which a response or a batch of events does not wait for other clients to read. */
+export const SMALL_MESSAGE_BYTES: number = 16 * 1024;
 
 /** Milliseconds between two measurements of a member's memory. */
 export const MEMORY_CHECK_MS = 50;
@@ -48,7 +51,7 @@ export type MemoryBudget = {
   readonly responseBytesMax: number;
   /** Pairs of one range or deletion in a response. */
   readonly responsePairsMax: number;
-  /** Partial results of all reads but the oldest (READS_BUFFERED_BYTES_MAX). */
+  /** Partial results of all reads but the largest (READS_BUFFERED_BYTES_MAX). */
   readonly gatheredBytesMax: number;
   /** Unread responses and events of all native clients (CLIENTS_QUEUED_BYTES_MAX). */
   readonly clientsQueuedBytesMax: number;
@@ -65,7 +68,7 @@ export type MemoryBudget = {
 };
 
 /**
- * Maximum bytes that reads other than the oldest may accumulate before they wait for the oldest.
+ * Maximum bytes that reads other than the largest may accumulate before they wait for that one.
  * Scales with memory.
  */
 export const READS_BUFFERED_BYTES_MAX: number = 128 * MIB;

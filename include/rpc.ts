@@ -110,9 +110,9 @@ export const CLIENT_QUEUED_BYTES_PAUSE = 4 * 1024 * 1024;
 export const CLIENT_QUEUED_BYTES_MAX = REPLY_FRAME_LENGTH_MAX + CLIENT_QUEUED_BYTES_PAUSE;
 
 /**
- * Maximum bytes of unread replies across a node's clients, excluding the largest backlog. Beyond
- * it, the node disconnects the client that has gone longest without reading. Checked every
- * PING_INTERVAL_MS. Scales with memory (two shares).
+ * Bytes of unread replies across a node's clients at which large reads and events wait. At twice as
+ * many, without the largest backlog, the client that has gone longest without reading is
+ * disconnected. Scales with memory (two shares).
  */
 export const CLIENTS_QUEUED_BYTES_MAX = 512 * 1024 * 1024;
 

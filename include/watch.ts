@@ -67,8 +67,11 @@ export type WatchBatch = {
 
 /** The receiver of a watch stream's output. Its callbacks must not throw or call into the hub. */
 export type WatchSink = {
-  /** Returns true to apply backpressure. The hub resumes after WatchStream.drained. */
-  readonly isFull: () => boolean;
+  /**
+   * Returns true to apply backpressure. The hub resumes after WatchStream.drained.
+   * @param sizeBytes the size of the events to deliver; 0 if it is not known yet
+   */
+  readonly isFull: (sizeBytes: number) => boolean;
   readonly events: (watchId: number, batch: WatchBatch) => void;
   /** Reports that all events up to `revision` have been delivered. */
   readonly progress: (watchId: number, revision: number) => void;
@@ -122,6 +125,8 @@ export type WatchHub = {
   readonly open: (sink: WatchSink) => WatchStream;
   /** Delivers the events applied since the last call. Call it after each batch. */
   readonly notify: () => void;
+  /** Returns whether the synced watches lag because each change matches many of them. */
+  readonly isOverloaded: () => boolean;
   /**
    * Advances lagging watches for 1 to 2 ms.
    * @returns true if more work is ready

@@ -42,7 +42,7 @@ import { awaitCleanUps, cleanUp, reversibly } from './operations/clean-up.ts';
 import { readHistory } from './operations/history.ts';
 import { LeaseKeeper, RENEWALS_PER_TTL } from './operations/lease-keeper.ts';
 import { memberRequests } from './operations/members.ts';
-import { readPages } from './operations/pages.ts';
+import { readPages, readRange } from './operations/pages.ts';
 import { quotaRequests } from './operations/quotas.ts';
 import { RUNTIME, type Runtime } from './operations/runtime.ts';
 import { v2Requests } from './operations/v2.ts';
@@ -216,8 +216,7 @@ function keyRequests(parts: ClientParts): KeyRequests {
         undefined,
         firstPair,
       ),
-    range: (key, callOptions = {}) =>
-      send(callOptions, () => ({ type: FrameType.Range, body: rangeRequest(key, callOptions) })),
+    range: (key, callOptions = {}) => readRange({ send }, key, callOptions),
     delete: (key, callOptions = {}) =>
       send(callOptions, () => ({
         type: FrameType.DeleteRange,

@@ -24,7 +24,7 @@ import { CLIENT_FLAGS, openServerSide } from '../tls/server-side.ts';
 import type { Budget } from './calls/budget.ts';
 import type { Methods } from './calls/methods.ts';
 import type { NodeClient } from './calls/node-client.ts';
-import { Outboxes } from './calls/outbox.ts';
+import type { Outboxes } from './calls/outbox.ts';
 import { type ConnectionIdentity, connectionIdentityOf } from './calls/principal.ts';
 import type { ClientTraffic } from './connections/client-traffic.ts';
 import type { ListenAddress } from './connections/listen.ts';
@@ -68,13 +68,14 @@ export type DispatcherOptions = {
   /** The etcd release that the gateway reports. */
   readonly release: EtcdRelease;
   readonly traffic: ClientTraffic;
+  readonly outboxes: Outboxes;
   /** HTTP access rules. Defaults to OPEN_ACCESS. */
   readonly access?: AccessRules | undefined;
   /** Handler for paths under `/v2`. Omitted if the v2 API is disabled. */
   readonly v2?: HttpServerOptions['v2'];
   /** Whether native clients are relayed to the node. A metrics port must not serve them. */
   readonly servesNative?: boolean;
-  /** Number of threads that split the budgets for partial requests and unread responses. */
+  /** Number of threads that split the budget for partial requests. */
   readonly threadCount: number;
 };
 
@@ -86,7 +87,6 @@ export class ConnectionDispatcher {
   readonly #options: DispatcherOptions;
   readonly #http1: Http1Server;
   readonly #fastHttp1: FastHttp1 | undefined;
-  readonly #outboxes: Outboxes;
   readonly #timeouts: RequestTimeouts;
   readonly #flushQueue: FlushQueue;
   readonly #closeQueue: CloseQueue;
@@ -104,7 +104,7 @@ export class ConnectionDispatcher {
   /** @throws KvorumError BadCredentials */
   constructor(options: DispatcherOptions) {
     this.#options = options;
-    const { limits, memory, notices } = options.node;
+    const { limits, memory } = options.node;
     const { threadCount } = options;
     const messageBytesMax = limits.requestBytesMax + ENVELOPE_BYTES;
     this.#budget = {
@@ -115,13 +115,8 @@ export class ConnectionDispatcher {
     this.#inflation = new Inflation(this.#budget, options.clock);
     this.#keepAlive = new KeepAlive(options.clock, limits);
     this.#rejections = new RejectionLog(options.clock, options.log);
-    this.#outboxes = new Outboxes(
-      options.clock,
-      memory.unreadBytesMax / threadCount,
-      notices?.idOf,
-    );
     this.#timeouts = new RequestTimeouts(options.clock);
-    this.#http1 = new Http1Server(this.#outboxes, this.#timeouts, (exchange) =>
+    this.#http1 = new Http1Server(this.#options.outboxes, this.#timeouts, (exchange) =>
       this.#onExchange(exchange),
     );
     this.#fastHttp1 = options.v2 === undefined ? undefined : this.#createFastHttp1();
@@ -180,7 +175,7 @@ export class ConnectionDispatcher {
     const { stateVersion } = this.#options.node;
     return new FastHttp1({
       clock: this.#options.clock,
-      outboxes: this.#outboxes,
+      outboxes: this.#options.outboxes,
       timeouts: this.#timeouts,
       target: FAST_PATH_TARGET,
       cache: stateVersion && new ResponseCache(stateVersion),
@@ -265,7 +260,7 @@ export class ConnectionDispatcher {
       clock: this.#options.clock,
       flushQueue: this.#flushQueue,
       closeQueue: this.#closeQueue,
-      outboxes: this.#outboxes,
+      outboxes: this.#options.outboxes,
       onStream: (stream) => this.#onStream(stream, identity),
       onClosed: (connection) => {
         this.#connections.delete(connection);

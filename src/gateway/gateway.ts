@@ -14,11 +14,13 @@ import type { Log } from '../../include/log.ts';
 import { Passwords } from '../base/passwords/passwords.ts';
 import { logAcceptErrors } from '../rpc/connections/network-error.ts';
 import type { ConnectionsMax } from '../rpc/connections/quota.ts';
+import { REJECTIONS_LOG_MS } from '../rpc/connections/rejection-log.ts';
 import { unixPath } from '../rpc/connections/unix-path.ts';
 import { CallMeters } from './calls/call-meters.ts';
 import { LeaderMonitor } from './calls/leader-monitor.ts';
 import { Methods } from './calls/methods.ts';
 import { NodeClient, type NodeClientOptions } from './calls/node-client.ts';
+import { Outboxes } from './calls/outbox.ts';
 import { ConnectionDispatcher } from './connection-dispatcher.ts';
 import { ClientTraffic } from './connections/client-traffic.ts';
 import { type ListenAddress, listen } from './connections/listen.ts';
@@ -84,8 +86,13 @@ export async function startGateway(options: GatewayOptions): Promise<Gateway> {
   const counts = new SharedCounters(place);
   const siblings = new Siblings(place, options.clock);
   const meters = new CallMeters(options.clock, counts);
-  const methods = new Methods(leaderMonitor, meters, tracer?.traceCall, () =>
-    node.scheduler.shed(),
+  const traffic = new ClientTraffic(counts, options.connectionsMax);
+  const outboxes = createOutboxes(node, traffic, place, log);
+  const methods = new Methods(
+    leaderMonitor,
+    meters,
+    tracer?.traceCall,
+    () => outboxes.shed() || node.scheduler.shed(),
   );
   const passwords = new Passwords();
   const hash: HashPassword = (password) => passwords.hash(password, options.bcryptCost);
@@ -93,7 +100,6 @@ export async function startGateway(options: GatewayOptions): Promise<Gateway> {
   const { release = etcdRelease(ETCD_VERSION)! } = options;
   addServices(methods, node, release, hash, streams, options);
   const v2 = options.hasV2 === true ? new V2Api(node, hash, siblings).serve : undefined;
-  const traffic = new ClientTraffic(counts, options.connectionsMax);
   const healthCounts = new HealthCounts(options.clock);
   const drain = siblings.share('drain', (): void => dispatcher.drain());
   const counted = { meters, traffic, healthCounts, siblings, streams };
@@ -101,7 +107,7 @@ export async function startGateway(options: GatewayOptions): Promise<Gateway> {
   const sources = { node, streams, siblings, faults: options.faults };
   const ui = options.hasUi === true ? createUiPages(sources) : undefined;
   const pages = new Map([...operatorPages, ...(ui?.pages ?? [])]);
-  const common = { clock, log, tls, node, release, traffic, threadCount: place.count };
+  const common = { clock, log, tls, node, release, traffic, outboxes, threadCount: place.count };
   const dispatcher = new ConnectionDispatcher({
     ...common,
     methods,
@@ -145,15 +151,35 @@ export async function startGateway(options: GatewayOptions): Promise<Gateway> {
   return { ports, stop };
 }
 
+function createOutboxes(
+  node: NodeClient,
+  traffic: ClientTraffic,
+  place: ThreadSlot,
+  log: Log,
+): Outboxes {
+  const { clock, memory, notices } = node;
+  let logged = { remote: '', atMs: 0 };
+  const onEvict = (remote: string, unreadBytes: number): void => {
+    traffic.evictedCount += 1;
+    // One connection may lose thousands of streams at once.
+    if (remote === logged.remote && clock.nowMs() - logged.atMs < REJECTIONS_LOG_MS) return;
+    logged = { remote, atMs: clock.nowMs() };
+    const remedy = 'have the client read or cancel its calls, or give the member more memory';
+    log.warn('unread stream ended', { remote, unreadBytes, remedy });
+  };
+  const unreadBytesMax = memory.unreadBytesMax / place.count;
+  return new Outboxes(clock, { unreadBytesMax, idOf: notices?.idOf, onEvict });
+}
+
 function addServices(
   methods: Methods,
   node: NodeClient,
   release: EtcdRelease,
   hash: HashPassword,
   streams: WatchStreams,
-  { clock, log }: GatewayOptions,
+  { clock, log, place }: GatewayOptions,
 ): void {
-  addKv(methods, node);
+  addKv(methods, node, place?.count ?? 1);
   addWatch(methods, node, streams);
   addLease(methods, node);
   addCluster(methods, node);

@@ -58,7 +58,7 @@ export function beginLongRead<T extends object>(
 ): T | ErrorCode | LongRead<T> {
   const begun = guardRead(begin);
   if (typeof begun !== 'object' || !('step' in begun)) return begun;
-  return { step: () => guardRead(() => begun.step()) };
+  return { ...begun, step: () => guardRead(() => begun.step()) };
 }
 
 /** Runs a store operation. Returns `otherwise` on corruption, which the member's alarms report. */

@@ -30,7 +30,7 @@ export function createReads(state: () => StoreState) {
     beginHash: (revision, hasQuotas = false) =>
       beginLongRead(() =>
         beginSteps(state, (pace) =>
-          hasQuotas ? hashWithQuotas(pace) : hashRevisions(pace, revision),
+          hasQuotas ? hashWithQuotas(pace) : hashRevisions(pace, revision, true),
         ),
       ),
     beginUsage: (request) =>

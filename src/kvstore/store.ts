@@ -51,6 +51,7 @@ import {
   compact,
   compactStep,
   isSweepAwaited,
+  isSweepHeld,
   isSwept,
   sweptRevision,
 } from './writes/compaction.ts';
@@ -122,6 +123,8 @@ export async function openStore(location: StoreLocation, limits = STORE_LIMITS):
     compactStep: () => store.compactStep(),
     compactedCount: () => store.compactedCount,
     compactedPhysically: () => sweptRevision(store.state),
+    isSweepHeld: () => isSweepHeld(store.state),
+    expireHolds: (nowMs, quotaBytes) => expireHolds(store.state, nowMs, quotaBytes),
     isCompactionAwaited: () => isSweepAwaited(store.state),
     hurryCompaction: () => awaitSweep(store.state),
     flushIfDue: (nowMs, dueBytes = FLUSH_BYTES, dueMs = FLUSH_MS) =>
@@ -143,6 +146,13 @@ export async function openStore(location: StoreLocation, limits = STORE_LIMITS):
 function stamp(state: StoreState, timeMs: number): void {
   const { clusterVersion, revision } = state;
   if (supports(clusterVersion, 'stamps')) addStamp(state, { revision, timeMs });
+}
+
+function expireHolds(state: StoreState, nowMs: number, quotaBytes: number): void {
+  const { holds, compactRevision, map, alarms, isDowngrading } = state;
+  // An alarm may be waiting for free space, and an earlier release for a swept store.
+  const allowedBytes = alarms.length > 0 || isDowngrading ? 0 : quotaBytes;
+  holds.expire(nowMs, compactRevision, () => map.size().dbSizeInUseBytes, allowedBytes);
 }
 
 function deletionOperations(store: OpenStore): Store['deletions'] {
@@ -375,7 +385,8 @@ class OpenStore {
   /** Compaction waits for deletions in progress: it would miss revisions not yet written. */
   #hasCompactable(): boolean {
     const { deletions } = this.state;
-    return !this.halt.isHalted && !isSwept(this.state) && deletions.length === 0;
+    if (this.halt.isHalted || deletions.length > 0) return false;
+    return !isSwept(this.state) && !isSweepHeld(this.state);
   }
 
   /** A new applied index alone needs a flush too, because the log is truncated up to it. */

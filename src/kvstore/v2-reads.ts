@@ -47,7 +47,7 @@ export class V2Reads {
       this.advance();
       return own?.result;
     };
-    return start() ?? { step };
+    return start() ?? { step, heldBytes: () => own?.read.heldBytes() ?? 0 };
   }
 
   /** Does one step of the listing in progress. Returns whether none is left. */

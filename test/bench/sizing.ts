@@ -20,7 +20,7 @@ import { Etcd3 } from 'etcd3';
 import { Cleanup } from '../chaos/cleanup.ts';
 import { Child } from '../child.ts';
 import { freePorts } from '../free-ports.ts';
-import { createCgroups, removeCgroup } from '../kube-node/cgroups.ts';
+import { createMemoryCgroup, removeCgroup } from '../kube-node/cgroups.ts';
 import { makeCertificates } from './certificates.ts';
 import { anonBytes } from './proc.ts';
 
@@ -66,21 +66,7 @@ const flags = [
 
 /** Starts a member in a cgroup of its own, without swap. */
 function startMember(id) {
-  const groups = createCgroups(`kvorum-sizing-${process.pid}-${id}`).map(({ path }) => path);
-  const limits = {
-    'memory.limit_in_bytes': memoryMib * MIB,
-    'memory.swappiness': 0,
-    'memory.max': memoryMib * MIB,
-    'memory.swap.max': 0,
-  };
-  const group = groups.find((path) =>
-    Object.keys(limits).some((n) => fs.existsSync(join(path, n))),
-  );
-  if (group === undefined) throw new Error('the memory controller of cgroups is not available');
-  for (const [name, value] of Object.entries(limits)) {
-    if (fs.existsSync(join(group, name))) fs.writeFileSync(join(group, name), String(value));
-  }
-  const enter = ['sh', '-c', 'echo $$ >"$0/cgroup.procs" && exec "$@"', group];
+  const { groups, enter } = createMemoryCgroup(`kvorum-sizing-${process.pid}-${id}`, memoryMib);
   const serve = ['serve', `--id=${id}`, '--conf=nodes.conf', `--data-dir=node-${id}`, ...flags];
   const child = new Child([...enter, resolve(options.binary), ...serve], { cwd: directory });
   cleanup.add(() => child.kill('SIGKILL'));

@@ -29,6 +29,7 @@ export type ApiServer = {
   readonly watch: <Event>(path: string, onEvent: (event: Event) => void) => Promise<void>;
   /** The path of a kubeconfig file for an administrator. */
   readonly kubeconfig: string;
+  readonly stop: () => Promise<unknown>;
 };
 
 const agent = new Agent({ keepAlive: true, rejectUnauthorized: false });
@@ -38,9 +39,9 @@ export function startComponent(
   t: Test,
   name: string,
   flags: Readonly<Record<string, string | number>>,
-): void {
+): Child {
   const words = Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`);
-  new Child([name, ...words]).endWith(t);
+  return new Child([name, ...words]).endWith(t);
 }
 
 /** Starts an API server on a cluster's client ports. Resolves when it is ready. */
@@ -70,7 +71,7 @@ export async function startApiServer(
     'service-cluster-ip-range': '10.96.0.0/16',
     'token-auth-file': file('tokens.csv'),
   };
-  startComponent(t, 'kube-apiserver', { ...flags, ...moreFlags });
+  const child = startComponent(t, 'kube-apiserver', { ...flags, ...moreFlags });
   writeFileSync(file('kubeconfig'), JSON.stringify(kubeconfigOf(port)), { mode: 0o600 });
   const ask: Ask = async (method, path, body) => {
     const response = await open(port, method, path, body);
@@ -92,7 +93,7 @@ export async function startApiServer(
       .on('error', () => {});
     t.teardown(() => stream.destroy());
   };
-  return { ask, watch, kubeconfig: file('kubeconfig') };
+  return { ask, watch, kubeconfig: file('kubeconfig'), stop: () => child.stop('SIGKILL') };
 }
 
 function kubeconfigOf(port: number): object {

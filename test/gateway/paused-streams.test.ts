@@ -31,26 +31,26 @@ async function start(t: Test) {
   const client = new PacedClient(`127.0.0.1:${port}`);
   t.teardown(() => client.close());
   let peakBytes = 0;
-  const { changed } = Outboxes.prototype;
-  Outboxes.prototype.changed = function (...args) {
-    changed.apply(this, args);
-    peakBytes = Math.max(peakBytes, this.queuedBytes);
+  const { charge } = Outboxes.prototype;
+  Outboxes.prototype.charge = function (...args) {
+    charge.apply(this, args);
+    peakBytes = Math.max(peakBytes, this.usedBytes);
   };
-  t.teardown(() => Object.assign(Outboxes.prototype, { changed }));
+  t.teardown(() => Object.assign(Outboxes.prototype, { charge }));
   const get = async () => (await client.call(KVService.Range, { key: Buffer.from('small') })).count;
   return { client, native, get, peakBytes: () => peakBytes };
 }
 
-t.setTimeout(120_000);
+t.setTimeout(300_000);
 
-t.test('paused ranges wait for memory, and small reads pass them', async (t) => {
+t.test('paused ranges hold little memory, and small reads pass them', async (t) => {
   const { client, get, peakBytes } = await start(t);
-  const paused = times(12, () => client.start(KVService.Range, BIG));
-  await until(() => peakBytes() > unreadBytesMax / 2 + COUNT * VALUE.length);
+  const paused = times(18, () => client.start(KVService.Range, BIG));
+  await Promise.all(paused.map(({ started }) => started));
   for (let round = 0; round < 10; round += 1) t.equal(await get(), 1);
   const counts = await Promise.all(paused.map(async (call) => (await call.next()).kvs.length));
   t.strictSame(new Set(counts), new Set([COUNT]));
-  t.ok(peakBytes() < unreadBytesMax, `${peakBytes()} bytes were unread`);
+  t.ok(peakBytes() < 4 * MIB, `${peakBytes()} bytes were unread`);
 });
 
 t.test('paused RangeStreams and watches hold less once memory is short', async (t) => {
@@ -68,6 +68,28 @@ t.test('paused RangeStreams and watches hold less once memory is short', async (
   for (const pages of await Promise.all(ranges.map((call) => call.rest()))) {
     t.equal(pages.flatMap(({ range_response }) => range_response.kvs).length, COUNT);
   }
+});
+
+t.test('watches without room for an event wait, and then miss nothing', async (t) => {
+  const { client, native, get, peakBytes } = await start(t);
+  const keys = Array.from({ length: 70 }, (_, slot) => Buffer.from(`own/${slot}`));
+  const calls = keys.map((key) =>
+    client
+      .open(WatchService.Watch)
+      .send({ create_request: { ...WatchCreateRequest.create(), key } }),
+  );
+  await Promise.all(calls.map((call) => call.next()));
+  for (const sizeBytes of [MIB, 10_000, 10_000, 1]) {
+    for (const key of keys) await native.put(key, Buffer.alloc(sizeBytes));
+  }
+  t.equal(await get(), 1);
+  const versionsOf = async (call) => {
+    const seen = [];
+    while (seen.length < 4) seen.push(...(await call.next()).events.map(({ kv }) => kv.version));
+    return seen.join();
+  };
+  t.strictSame(new Set(await Promise.all(calls.map(versionsOf))), new Set(['1,2,3,4']));
+  t.ok(peakBytes() <= unreadBytesMax + 2 * MIB, `${peakBytes()} bytes were unread`);
 });
 
 t.test('a paused observer holds a bounded backlog and misses no value', async (t) => {
@@ -99,20 +121,20 @@ t.test('an observer that is paused across a compaction gets the current value', 
   t.ok(seen.length < 13, 'the compacted values are skipped');
 });
 
-t.test('beyond the limit, the stream paused longest ends, and not its connection', async (t) => {
+t.test('at twice the limit, the stream paused longest ends, and not its connection', async (t) => {
   const { client, native, get, peakBytes } = await start(t);
   const put = { key: Buffer.from('k'), value: Buffer.alloc(MIB), prev_kv: true };
   await native.put('k', put.value);
   // The response to a write cannot be produced again later.
   const paused = [];
-  while (paused.length < (1.25 * unreadBytesMax) / MIB) {
+  while (paused.length < (2.25 * unreadBytesMax) / MIB) {
     paused.push(client.start(KVService.Put, put));
     await paused.at(-1).started;
   }
   t.equal(await get(), 1);
   t.equal(paused[0].stream.rstCode, H2Error.Internal);
   t.equal((await paused.at(-1).next()).prev_kv.value.length, MIB);
-  t.ok(peakBytes() <= unreadBytesMax + MIB, `${peakBytes()} bytes were unread`);
+  t.ok(peakBytes() <= 2 * unreadBytesMax + MIB, `${peakBytes()} bytes were unread`);
 });
 
 t.test('a native client calls from a watch loop while other watches are paused', async (t) => {

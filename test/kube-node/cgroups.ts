@@ -40,6 +40,26 @@ export function createCgroups(name: string): Cgroup[] {
   );
 }
 
+/** Creates groups with a memory limit and no swap. `enter` runs the command after it there. */
+export function createMemoryCgroup(groupName: string, memoryMib: number) {
+  const groups = createCgroups(groupName).map(({ path }) => path);
+  const limits = {
+    'memory.limit_in_bytes': memoryMib * 2 ** 20,
+    'memory.swappiness': 0,
+    'memory.max': memoryMib * 2 ** 20,
+    'memory.swap.max': 0,
+  };
+  const group = groups.find((path) =>
+    Object.keys(limits).some((n) => fs.existsSync(join(path, n))),
+  );
+  if (group === undefined) throw new Error('the memory controller of cgroups is not available');
+  for (const [name, value] of Object.entries(limits)) {
+    if (fs.existsSync(join(group, name))) fs.writeFileSync(join(group, name), String(value));
+  }
+  const enter = ['sh', '-c', 'echo $$ >"$0/cgroup.procs" && exec "$@"', group];
+  return { groups, enter };
+}
+
 /** Gives a group more CPU time than its siblings on a busy machine, if it controls CPU time. */
 export function raiseCpuWeight(path: string): void {
   for (const [file, weight] of Object.entries(CPU_WEIGHTS)) {

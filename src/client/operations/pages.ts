@@ -3,13 +3,65 @@
  * first page's revision and has a size limit, which bounds memory on both client and server.
  */
 
-import { type Bytes, PAGE_BYTES, type Page, type PageOptions } from '../../../include/client.ts';
-import type { RangeRequest } from '../../../include/kvstore.ts';
-import { FrameType } from '../../../include/rpc.ts';
+import {
+  type Bytes,
+  PAGE_BYTES,
+  type Page,
+  type PageOptions,
+  type RangeOptions,
+} from '../../../include/client.ts';
+import {
+  type KeyValue,
+  type RangeRequest,
+  SortOrder,
+  SortTarget,
+} from '../../../include/kvstore.ts';
+import { ErrorCode, FrameType, type RangeReply } from '../../../include/rpc.ts';
+import { hasCode } from '../../base/errors.ts';
 import { keyAfter } from '../../base/key-prefix.ts';
 import { rangeRequest } from '../requests/key-requests.ts';
 import type { SendRequest } from '../routing/send-request.ts';
 import { outwaitRateLimit } from './retry.ts';
+
+/** Pairs per page of a range that is too large for one response. Every member allows this many. */
+const PAGE_PAIRS_MAX = 10_000;
+
+/** Reads a range. One in key order that is too large for one response is assembled from pages. */
+export async function readRange(
+  client: { readonly send: SendRequest },
+  key: Bytes,
+  options: RangeOptions,
+): Promise<RangeReply> {
+  const read = (body: () => RangeRequest): Promise<RangeReply> =>
+    client.send(options, () => ({ type: FrameType.Range, body: body() }));
+  let whole: RangeRequest;
+  try {
+    return await read(() => rangeRequest(key, options));
+  } catch (error) {
+    if (!hasCode(error, ErrorCode.ReplyTooLarge)) throw error;
+    whole = rangeRequest(key, options);
+    if (whole.sortTarget !== SortTarget.Key || whole.pageBytes > 0) throw error;
+  }
+  const kvs: KeyValue[] = [];
+  const wantedCount = whole.limit > 0 ? whole.limit : Number.POSITIVE_INFINITY;
+  let first: RangeReply | undefined;
+  for (let rest = whole; ; ) {
+    const limit = Math.min(wantedCount - kvs.length, PAGE_PAIRS_MAX);
+    const body = { ...rest, limit, pageBytes: PAGE_BYTES };
+    const page = await outwaitRateLimit(client, options.signal, () => read(() => body));
+    first ??= page;
+    kvs.push(...page.kvs);
+    if (!page.more || kvs.length === wantedCount) return { ...first, kvs, more: page.more };
+    const revision = whole.revision > 0 ? whole.revision : first.revision;
+    rest = { ...rangeAfter(whole, kvs.at(-1)!.key), revision, uncounted: true };
+  }
+}
+
+/** Returns the part of a range in key order that follows a key, in the range's direction. */
+export function rangeAfter(range: RangeRequest, lastKey: Buffer): RangeRequest {
+  if (range.sortOrder === SortOrder.Descend) return { ...range, rangeEnd: Buffer.from(lastKey) };
+  return { ...range, key: keyAfter(lastKey) };
+}
 
 /** Reads a range page by page. A rate limit can reject the first page, and delays the others. */
 export async function* readPages(

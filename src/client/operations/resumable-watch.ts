@@ -136,6 +136,12 @@ export class ResumableWatch implements WatchListener<Link> {
     if (this.#link !== undefined) this.#cancel();
   }
 
+  /** Like `hold`, from within `onBatch`. The events from `revision` on are delivered again. */
+  holdFrom(revision: number): void {
+    this.#next = revision;
+    this.hold();
+  }
+
   /** Suspends the watch: cancels it at the node but still delivers events in flight. */
   pause(): void {
     const link = this.#link;

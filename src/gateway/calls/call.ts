@@ -22,8 +22,6 @@ export type Call<Response = unknown> = {
   readonly queuedBytes: number;
   /** Tracks the unread responses of all calls on this connection. */
   readonly outbox: Outbox;
-  /** Declares the responses to be those of reads. Absent if the outbox counts every response. */
-  readonly markAsRead?: (() => void) | undefined;
   /** The node requests pending for this call. */
   readonly pendingRequests: PendingRequests;
   /** Sends a response and ends the call with OK. */
@@ -35,6 +33,11 @@ export type Call<Response = unknown> = {
    * Undefined if the transport does not use protobuf.
    */
   readonly sendEncoded?: (response: Response, ...fields: Buffer[]) => void;
+  /**
+   * Begins a response that the caller encodes, and returns the function that writes its bytes. A
+   * client sees an error if the call ends without all of them. Undefined for a WebSocket.
+   */
+  readonly respondInParts?: ((sizeBytes: number) => (bytes: Buffer) => void) | undefined;
   /** Ends the call after any queued responses. */
   readonly end: (status: RpcStatus) => void;
   /** Called once if the call ends before its service completes it. */

@@ -20,11 +20,11 @@ import {
   type RequestType,
 } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
-import { NOT_IN_BAG } from '../../base/bag.ts';
 import { memoryBudget } from '../../base/memory.ts';
 import { MemberClient, type MemberClientOptions } from '../../client/routing/member-client.ts';
 import type { ResponseHeader } from '../../etcd/schema/header.ts';
 import { ProtectedKeys } from '../../rpc/codecs/protected-keys.ts';
+import { listBytes } from '../../rpc/codecs/reply-parts.ts';
 import { StateVersion, type StateVersionMemory } from '../../rpc/connections/state-version.ts';
 import { usesPeerTls } from '../../tls/member-tls.ts';
 import { Scheduler, type Send } from '../fairness/scheduler.ts';
@@ -48,10 +48,7 @@ export type NodeClientOptions = MemberClientOptions & {
 };
 
 /** The caller of a read that is subject to backpressure. */
-export type Reader = Pick<
-  Call,
-  'outbox' | 'pendingRequests' | 'principal' | 'origin' | 'markAsRead'
->;
+export type Reader = Pick<Call, 'outbox' | 'pendingRequests' | 'principal' | 'origin'>;
 
 /** A client for one node. */
 export class NodeClient extends MemberClient {
@@ -141,8 +138,8 @@ export class NodeClient extends MemberClient {
   }
 
   /**
-   * Sends a read whose response may be large, with backpressure. The connection's outbox may
-   * delay it, repeat it or reject it. If the call ends, neither callback is called.
+   * Sends a read whose response may be large. If there is no room for the response, the read waits
+   * and is repeated (outbox.ts). If the call ends, neither callback is called.
    */
   read<Type extends RequestType>(
     request: { readonly type: Type } & Requests[Type],
@@ -152,27 +149,24 @@ export class NodeClient extends MemberClient {
   ): void {
     const { outbox, pendingRequests } = caller;
     if (pendingRequests.isEnded) return;
-    caller.markAsRead?.();
-    const succeed = (reply: Replies[Type]): void => {
-      pendingRequests.delete(drop);
-      resolve(reply);
-    };
+    let release = (): void => {};
+    const endClaim = (): void => release();
     const fail = (error: KvorumError): void => {
-      pendingRequests.delete(drop);
-      reject(error);
+      pendingRequests.delete(endClaim);
+      release();
+      if (!pendingRequests.isEnded) reject(error);
     };
-    const begin = (): (() => void) =>
-      this.#start<Type>(
-        request,
-        caller,
-        (reply) => outbox.settled(read, () => succeed(reply), reply),
-        (error) => outbox.settled(read, () => fail(error)),
-        GATEWAY_TIMEOUT_MS,
-      );
-    const read = { place: NOT_IN_BAG, begin, abort: () => {}, fail };
-    const drop = (): void => outbox.drop(read);
-    pendingRequests.add(drop);
-    outbox.add(read);
+    const shed = (): void => fail(new KvorumError(ErrorCode.TooManyRequests));
+    const begin = (): void => this.send<Type>(request, onReply, fail, caller);
+    const onReply = (reply: Replies[Type]): void => {
+      pendingRequests.delete(endClaim);
+      release();
+      const sizeBytes = listBytes({ type: request.type, body: reply } as Reply);
+      if (outbox.hasRoom(sizeBytes)) return resolve(reply);
+      release = outbox.reserve(sizeBytes, begin, shed);
+      pendingRequests.add(endClaim);
+    };
+    begin();
   }
 
   /** Starts a request. Returns a function that cancels it without calling either callback. */

@@ -1,310 +1,287 @@
 /**
- * Bounds the response bytes that clients have not consumed, so that a stream that waits for its
- * client delays no other stream.
+ * Bounds the response bytes that clients have not read. The rule is that a message enters memory
+ * only if there is room for it. Otherwise its read or watch waits, holding nothing, and gets the
+ * data from the store once room has been reserved. A buffer that streams share counts once.
  *
- * Watches and other open-ended streams pause themselves, at `streamBytesMax`. Reads cannot, because
- * the size of a response is not known in advance. A connection's Outbox paces them:
+ * In multiples of UNREAD_BYTES_MAX, and without the largest backlog, there is room
  *
- * - Congested: OUTBOX_BYTES_MAX of its reads' responses wait for the connection itself, not for a
- *   stream's window. No further response could be sent, so reads in flight are cancelled and all
- *   wait. They resume with a window of one read, which grows by one per completed read.
- * - Rationed: that many bytes wait for any reason, and the gateway is short of memory. Reads still
- *   run, and responses up to `rationBytes` are sent. A larger one is dropped and read again later.
- * - Otherwise every read starts at once.
+ *   up to 1/2    for streams to run ahead of their clients;
+ *   up to 1      for any message;
+ *   up to 3/2    for small messages, and for connections that hold nothing;
+ *   always       for a small message on a connection that holds nothing.
  *
- *   add --> waiting --begin--> in flight --settled--> done
- *            ^   ^---congested---'   | rationed
- *            '------- oversized <----'
- *
- * All streams together may hold UNREAD_BYTES_MAX plus one maximum-size response. Beyond that, the
- * stream that has gone longest without reading is ended.
+ * While work waits, a stream whose client has read nothing for CLIENT_STALL_MAX_MS is ended. The
+ * response to a write cannot be produced again, so it never waits. If such responses reach twice the
+ * limit, the streams that have gone longest without reading are ended at once.
  */
 
-import {
-  OUTBOX_BYTES_MAX,
-  OUTBOX_WAIT_MS_MAX,
-  STREAM_QUEUED_BYTES_MAX,
-  UNREAD_BYTES_MAX,
-} from '../../../include/gateway.ts';
-import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
-import { Bag, type BagItem } from '../../base/bag.ts';
+import type { Socket } from 'node:net';
+import { STREAM_QUEUED_BYTES_MAX, UNREAD_BYTES_MAX } from '../../../include/gateway.ts';
+import { SMALL_MESSAGE_BYTES } from '../../../include/memory.ts';
+import { CLIENT_STALL_MAX_MS } from '../../../include/rpc.ts';
 import type { Clock, Timer } from '../../base/clock.ts';
+import { remoteOf } from '../../rpc/connections/remote-name.ts';
 import type { Accounts } from '../fairness/scheduler.ts';
 
-/** Milliseconds between checks of the waiting reads. Other connections may have freed memory. */
-const TICK_MS = 500;
+/** Stalls are counted in ticks, so that a process that was suspended does not blame its clients. */
+const TICK_MS = 1_000;
 
-/** Only a backlog above this fraction of the gateway's limit can be exempt as the largest. */
-const LARGE_FRACTION = 1 / 64;
-
-/** The fraction of the remaining memory that one stream may take once memory is short. */
-const RATION_FRACTION = 1 / 64;
-
-/** Bytes that an object of a reply counts for, in addition to its keys and values. */
-const OBJECT_BYTES = 32;
-
-const NOT_READING =
-  `kvorum: the request waited ${OUTBOX_WAIT_MS_MAX / 1_000} s for the client to read earlier ` +
-  'responses on this connection; read or cancel those calls, then retry';
-
-/** A read request that is subject to backpressure. */
-export type Read = BagItem & {
-  /** Starts the read. Returns a function that cancels it silently. */
-  readonly begin: () => () => void;
-  /** The cancel function, while the read is in flight. */
-  abort: () => void;
-  /** Ends a read that has waited too long. */
-  readonly fail: (error: KvorumError) => void;
-};
+/** Only a backlog above this fraction of the limit can be exempt as the largest. */
+const LARGE_FRACTION = 1 / 4;
 
 /** A holder of unread bytes: an HTTP/2 stream, or the Outbox of a connection without streams. */
 export type Unread = {
+  readonly outbox: Outbox;
   readonly queuedBytes: number;
+  /** Whether it waits for its turn on the connection, and not for a window of its own. */
+  readonly waitsForConnection: boolean;
   /** Discards the bytes and ends the calls that they belong to. */
   readonly evict: () => void;
 };
 
-/** The unread responses and pending reads of one client connection. */
+/** Work that waits for room, and then has that room reserved. */
+type Claim = {
+  readonly outbox: Outbox;
+  readonly sizeBytes: number;
+  readonly onRoom: () => void;
+  readonly onShed: (() => void) | undefined;
+  isReserved: boolean;
+};
+
+/** One client connection's part of the unread responses. */
 export class Outbox implements Unread {
+  readonly all: Outboxes;
   /** The id under which the node knows the connection (client-notices.ts). */
   readonly connectionId: number | undefined;
   /** The connection's accounts in the fair queues. */
   readonly accounts: Accounts = new Map();
-  readonly #all: Outboxes;
-  readonly #disconnect: () => void;
-  readonly #inFlight: Bag<Read> = new Bag();
-  #waiting: Set<Read> = new Set();
-  /** Reads whose response was dropped while the connection was rationed. */
-  readonly #oversized: Set<Read> = new Set();
-  #window = Number.POSITIVE_INFINITY;
-  /** Unread bytes of reads' responses, and the part of them that waits for the connection. */
-  #responseBytes = 0;
-  #congestedBytes = 0;
-  /** Runs while reads wait. */
-  #ticker: Timer | undefined = undefined;
-  #stalledMs = 0;
-  #isClosed = false;
+  readonly outbox: Outbox = this;
+  readonly waitsForConnection = true;
   /** The backlog of a connection without streams. */
   queuedBytes = 0;
+  /** The backlogs and reservations of all its streams. */
+  heldBytes = 0;
+  /** When the client last read from any backlog. */
+  readTick = 0;
+  readonly #disconnect: () => void;
+  readonly #socket: object;
+  #isClosed = false;
 
   /** @param disconnect closes the connection */
-  constructor(all: Outboxes, disconnect: () => void, socket?: object) {
-    this.connectionId = socket && all.idOf?.(socket);
-    this.#all = all;
+  constructor(all: Outboxes, disconnect: () => void, socket: object = {}) {
+    this.all = all;
+    this.connectionId = all.options.idOf?.(socket);
     this.#disconnect = disconnect;
+    this.#socket = socket;
+  }
+
+  /** The client's address and port. */
+  get remote(): string {
+    return remoteOf(this.#socket as Socket);
   }
 
   /** The backlog at which an open-ended stream must pause. */
   get streamBytesMax(): number {
-    return this.#all.isShortOfMemory ? this.#all.rationBytes : STREAM_QUEUED_BYTES_MAX;
+    return this.all.hasSpare(0) ? STREAM_QUEUED_BYTES_MAX : SMALL_MESSAGE_BYTES;
   }
 
-  /** Sets the backlog of a connection without streams, where every byte delays all later ones. */
+  /** Returns whether a message may be sent now. */
+  hasRoom(sizeBytes: number): boolean {
+    const isSmall = sizeBytes <= SMALL_MESSAGE_BYTES;
+    const isIdle = this.heldBytes === 0;
+    return (isSmall && isIdle) || this.all.fits(sizeBytes, isSmall || isIdle ? 3 / 2 : 1);
+  }
+
+  /**
+   * Calls `onRoom` in a later event-loop iteration, once room for a message is reserved.
+   *
+   * @param onShed ends the call instead, if the gateway has too many
+   * @returns a function that ends the wait or the reservation
+   */
+  reserve(sizeBytes: number, onRoom: () => void, onShed?: () => void): () => void {
+    return this.all.add({ outbox: this, sizeBytes, onRoom, onShed, isReserved: false });
+  }
+
+  /** Sets the backlog of a connection without streams. */
   setQueuedBytes(bytes: number): void {
     if (this.#isClosed || bytes === this.queuedBytes) return;
     const deltaBytes = bytes - this.queuedBytes;
     this.queuedBytes = bytes;
-    this.changed(this, deltaBytes, deltaBytes, deltaBytes);
-  }
-
-  /**
-   * Records a change in a backlog, and pauses or resumes reads accordingly. Counts may be negative.
-   *
-   * @param responseBytes the part of `deltaBytes` that belongs to responses of reads
-   * @param congestedBytes the change in such bytes that wait only for the connection
-   */
-  changed(holder: Unread, deltaBytes: number, responseBytes: number, congestedBytes: number): void {
-    this.#responseBytes += responseBytes;
-    this.#congestedBytes += congestedBytes;
-    if (deltaBytes !== 0) this.#all.changed(holder, deltaBytes);
-    // A client on a slow link is reading, and its backlog will end.
-    if (congestedBytes < 0 && responseBytes < 0 && !this.#isRationed) this.#stalledMs = 0;
-    if (this.#isCongested) this.#pause();
-    else if (responseBytes < 0 || congestedBytes < 0) this.#resume();
-  }
-
-  /** Adds a read. It starts immediately unless backpressure applies. */
-  add(read: Read): void {
-    if (this.#isClosed) return;
-    const hasTurn = this.#waiting.size === 0 && this.#inFlight.size < this.#window;
-    // A small read must not queue behind large ones whose responses will be dropped.
-    if (!this.#isCongested && (hasTurn || this.#isRationed)) return this.#begin(read);
-    this.#waiting.add(read);
-    this.#startTicker();
-  }
-
-  /**
-   * Completes a read, unless it must be repeated later.
-   *
-   * @param deliver delivers its result to the client
-   * @param reply the node's reply; undefined for an error
-   */
-  settled(read: Read, deliver: () => void, reply?: object): void {
-    this.#inFlight.delete(read);
-    const isRationed = this.#isRationed;
-    if (isRationed && bytesLeft(reply, this.#all.rationBytes) < 0) {
-      this.#oversized.add(read);
-      this.#startTicker();
-      this.#pause();
-    } else {
-      if (!isRationed) this.#stalledMs = 0;
-      this.#window += 1;
-      deliver(); // may congest the connection, which resets the window
-    }
-    this.#resume();
-  }
-
-  /** Cancels a read whose call has ended. */
-  drop(read: Read): void {
-    if (this.#inFlight.delete(read)) read.abort();
-    else if (!this.#waiting.delete(read)) this.#oversized.delete(read);
-    this.#resume();
+    this.all.charge(deltaBytes);
+    this.all.changed(this, deltaBytes);
   }
 
   /** Releases the backlog after the connection has closed. */
   close(): void {
-    this.#takeWaiting();
     this.setQueuedBytes(0);
     this.#isClosed = true;
   }
 
-  /** Closes the connection to free memory for others. */
+  /** Closes the connection. */
   evict(): void {
     this.close();
     this.#disconnect();
   }
-
-  get #isCongested(): boolean {
-    return this.#congestedBytes >= OUTBOX_BYTES_MAX;
-  }
-
-  get #isRationed(): boolean {
-    return this.#responseBytes >= OUTBOX_BYTES_MAX && this.#all.isShortOfMemory;
-  }
-
-  #begin(read: Read): void {
-    this.#inFlight.add(read);
-    read.abort = read.begin();
-  }
-
-  #resume(): void {
-    if (this.#oversized.size > 0 && !this.#isRationed) this.#beginSome(this.#oversized);
-    if (this.#waiting.size > 0) this.#beginSome(this.#waiting);
-  }
-
-  #beginSome(reads: Set<Read>): void {
-    for (const read of reads) {
-      if (this.#isClosed || this.#isCongested || this.#inFlight.size >= this.#window) return;
-      reads.delete(read);
-      this.#begin(read);
-    }
-  }
-
-  #pause(): void {
-    this.#window = 1;
-    if (this.#inFlight.size === 0 || this.#isClosed) return;
-    const inFlight = this.#inFlight.all();
-    for (const read of inFlight) {
-      this.#inFlight.delete(read);
-      read.abort();
-    }
-    this.#waiting = new Set([...inFlight, ...this.#waiting]);
-    this.#startTicker();
-  }
-
-  #startTicker(): void {
-    this.#ticker ??= this.#all.clock.every(TICK_MS, () => this.#tick());
-  }
-
-  /** Fails the waiting reads after OUTBOX_WAIT_MS_MAX without progress. */
-  #tick(): void {
-    this.#resume();
-    this.#stalledMs += TICK_MS;
-    const isWaiting = this.#waiting.size + this.#oversized.size > 0;
-    if (isWaiting && this.#stalledMs < OUTBOX_WAIT_MS_MAX) return;
-    for (const read of this.#takeWaiting()) {
-      read.fail(new KvorumError(ErrorCode.SlowReader, NOT_READING));
-    }
-  }
-
-  #takeWaiting(): Read[] {
-    const reads = [...this.#oversized, ...this.#waiting];
-    this.#oversized.clear();
-    this.#waiting.clear();
-    this.#ticker?.cancel();
-    this.#ticker = undefined;
-    this.#stalledMs = 0;
-    return reads;
-  }
 }
 
-/** Subtracts the approximate size of a reply from `bytes`. Stops once the result is negative. */
-function bytesLeft(value: unknown, bytes: number): number {
-  if (typeof value === 'string' || value instanceof Uint8Array) return bytes - value.length;
-  if (typeof value !== 'object' || value === null) return bytes;
-  let left = bytes - OBJECT_BYTES;
-  for (const part of Array.isArray(value) ? value : Object.values(value)) {
-    if (left < 0) break;
-    left = bytesLeft(part, left);
-  }
-  return left;
-}
+/** The settings of a gateway thread's Outboxes. */
+export type OutboxesOptions = {
+  /** Defaults to UNREAD_BYTES_MAX. */
+  readonly unreadBytesMax?: number;
+  readonly idOf?: ((socket: object) => number | undefined) | undefined;
+  /** Called before a stream or connection is ended to free its memory. */
+  readonly onEvict?: (remote: string, unreadBytes: number) => void;
+};
 
-/** Enforces the limit on unread bytes across a gateway's connections. */
+/** The unread responses of all connections of a gateway thread, and the work that waits for them. */
 export class Outboxes {
-  readonly clock: Pick<Clock, 'every'>;
-  readonly idOf: ((socket: object) => number | undefined) | undefined;
-  /** Ordered by when the client last read from them, oldest first. */
-  readonly #holders: Set<Unread> = new Set();
+  readonly options: OutboxesOptions;
+  /** The memory of all backlogs and reservations. */
+  usedBytes = 0;
+  #reservedBytes = 0;
+  readonly #clock: Pick<Clock, 'every' | 'soon'>;
+  readonly #bytesMax: number;
+  /** When the client last read from each backlog, oldest first. */
+  readonly #holders: Map<Unread, number> = new Map();
   /** The few holders among which to look for the largest. */
   readonly #large: Set<Unread> = new Set();
-  readonly #unreadBytesMax: number;
-  #queuedBytes = 0;
+  /** How often each buffer is queued. */
+  readonly #buffers: Map<Buffer, number> = new Map();
+  readonly #waiting: Set<Claim> = new Set();
+  /** Runs while there are holders. */
+  #ticker: Timer | undefined = undefined;
+  #tick = 0;
+  #isScheduled = false;
 
-  constructor(
-    clock: Pick<Clock, 'every'>,
-    unreadBytesMax: number = UNREAD_BYTES_MAX,
-    idOf?: Outboxes['idOf'],
-  ) {
-    this.idOf = idOf;
-    this.clock = clock;
-    this.#unreadBytesMax = unreadBytesMax;
+  constructor(clock: Pick<Clock, 'every' | 'soon'>, options: OutboxesOptions = {}) {
+    this.options = options;
+    this.#clock = clock;
+    this.#bytesMax = options.unreadBytesMax ?? UNREAD_BYTES_MAX;
   }
 
-  /** Response bytes waiting for all clients. */
-  get queuedBytes(): number {
-    return this.#queuedBytes;
+  /** Returns whether a stream may run this much further ahead of its client. */
+  hasSpare(sizeBytes: number): boolean {
+    return this.usedBytes + sizeBytes <= this.#bytesMax / 2;
   }
 
-  /** Whether half of the limit is used. The other half gives streams room to pause. */
-  get isShortOfMemory(): boolean {
-    const halfBytes = this.#unreadBytesMax / 2;
-    return this.#queuedBytes > halfBytes && this.#freeBytes < halfBytes;
+  /** Returns whether a message fits into a multiple of the limit. One of any size must fit. */
+  fits(sizeBytes: number, multiple: number): boolean {
+    const excessBytes = this.usedBytes + sizeBytes - multiple * this.#bytesMax;
+    if (excessBytes <= (sizeBytes > this.#bytesMax * LARGE_FRACTION ? sizeBytes : 0)) return true;
+    for (const { queuedBytes } of this.#large) if (queuedBytes >= excessBytes) return true;
+    return false;
   }
 
-  /** What one stream may add once memory is short. It shrinks, so that smaller responses fit. */
-  get rationBytes(): number {
-    return Math.max(0, this.#freeBytes) * RATION_FRACTION;
+  /** Returns whether a stream has queued this buffer, so that sending it again costs nothing. */
+  has(buffer: Buffer): boolean {
+    return this.#buffers.has(buffer);
   }
 
-  /** Records that a backlog changed by `deltaBytes`, which may be negative. */
+  /** Counts a buffer that a stream has queued. */
+  retain(buffer: Buffer): void {
+    const count = this.#buffers.get(buffer) ?? 0;
+    this.#buffers.set(buffer, count + 1);
+    if (count === 0) this.charge(buffer.length);
+  }
+
+  /** Undoes one `retain`. */
+  release(buffer: Buffer): void {
+    const count = this.#buffers.get(buffer)!;
+    if (count > 1) return void this.#buffers.set(buffer, count - 1);
+    this.#buffers.delete(buffer);
+    this.charge(-buffer.length);
+  }
+
+  /** Counts memory, or frees it if `deltaBytes` is negative. */
+  charge(deltaBytes: number): void {
+    this.usedBytes += deltaBytes;
+    if (deltaBytes < 0 ? this.#waiting.size > 0 : this.#isOverfull) this.#schedule();
+  }
+
+  /** Records that a backlog has grown, or that its client has read some of it. */
   changed(holder: Unread, deltaBytes: number): void {
-    this.#queuedBytes += deltaBytes;
-    if (deltaBytes < 0) this.#holders.delete(holder);
-    if (holder.queuedBytes > 0) this.#holders.add(holder);
-    if (holder.queuedBytes > this.#unreadBytesMax * LARGE_FRACTION) this.#large.add(holder);
+    const { outbox, queuedBytes } = holder;
+    outbox.heldBytes += deltaBytes;
+    if (deltaBytes < 0) {
+      outbox.readTick = this.#tick;
+      this.#holders.delete(holder);
+    }
+    if (queuedBytes > 0 && !this.#holders.has(holder)) this.#holders.set(holder, this.#tick);
+    if (queuedBytes > this.#bytesMax * LARGE_FRACTION) this.#large.add(holder);
     else this.#large.delete(holder);
-    if (deltaBytes < 0 || this.#queuedBytes <= this.#unreadBytesMax) return;
-    for (const slowest of this.#holders) {
-      if (this.#freeBytes >= 0) return;
-      slowest.evict();
+    if (this.#holders.size > 0) this.#ticker ??= this.#clock.every(TICK_MS, () => this.#onTick());
+    else {
+      this.#ticker?.cancel();
+      this.#ticker = undefined;
     }
   }
 
-  /** What is left of the limit, not counting the largest backlog. */
-  get #freeBytes(): number {
-    let mostBytes = 0;
-    for (const { queuedBytes } of this.#large) mostBytes = Math.max(mostBytes, queuedBytes);
-    return this.#unreadBytesMax - this.#queuedBytes + mostBytes;
+  /** Implements Outbox.reserve. */
+  add(claim: Claim): () => void {
+    this.#waiting.add(claim);
+    this.#schedule();
+    return () => {
+      this.#waiting.delete(claim);
+      if (claim.isReserved) this.#setReserved(claim, false);
+    };
+  }
+
+  /** Ends the call that has waited longest. Returns false if none waits. */
+  shed(): boolean {
+    for (const { onShed } of this.#waiting) {
+      if (onShed === undefined) continue;
+      onShed();
+      return true;
+    }
+    return false;
+  }
+
+  get #isOverfull(): boolean {
+    return !this.fits(-this.#reservedBytes, 2);
+  }
+
+  #setReserved(claim: Claim, isReserved: boolean): void {
+    const deltaBytes = isReserved ? claim.sizeBytes : -claim.sizeBytes;
+    claim.isReserved = isReserved;
+    claim.outbox.heldBytes += deltaBytes;
+    this.#reservedBytes += deltaBytes;
+    this.charge(deltaBytes);
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    this.#clock.soon(() => {
+      this.#isScheduled = false;
+      for (const slowest of this.#holders.keys()) {
+        if (!this.#isOverfull) break;
+        this.#evict(slowest);
+      }
+      this.#grant();
+    });
+  }
+
+  #grant(): void {
+    for (const claim of this.#waiting) {
+      if (!claim.outbox.hasRoom(claim.sizeBytes)) continue;
+      this.#waiting.delete(claim);
+      this.#setReserved(claim, true);
+      claim.onRoom();
+    }
+  }
+
+  #onTick(): void {
+    this.#tick += 1;
+    this.#grant();
+    if (this.#waiting.size === 0) return;
+    for (const [holder, ownTick] of this.#holders) {
+      const readTick = Math.max(ownTick, holder.waitsForConnection ? holder.outbox.readTick : 0);
+      if ((this.#tick - readTick) * TICK_MS > CLIENT_STALL_MAX_MS) this.#evict(holder);
+    }
+  }
+
+  #evict(holder: Unread): void {
+    this.options.onEvict?.(holder.outbox.remote, holder.queuedBytes);
+    holder.evict();
   }
 }

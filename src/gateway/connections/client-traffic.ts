@@ -20,6 +20,8 @@ export class ClientTraffic {
   readonly sockets: Set<Socket> = new Set();
   /** Number of connections refused. */
   refusedCount = 0;
+  /** Number of streams and connections ended because their responses were not read. */
+  evictedCount = 0;
   readonly #closedTraffic = createTraffic();
   readonly #quota: ConnectionQuota;
 

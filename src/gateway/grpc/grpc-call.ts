@@ -113,10 +113,6 @@ export class GrpcCall implements Call, StreamListener {
     return this.#stream.queuedBytes;
   }
 
-  markAsRead(): void {
-    this.#stream.isRead = true;
-  }
-
   metadata(name: string): string | undefined {
     return this.#head.metadata.get(name);
   }
@@ -143,6 +139,14 @@ export class GrpcCall implements Call, StreamListener {
       return this.#stream.write(Buffer.concat([head, ...fields]));
     this.#stream.write(head);
     for (const part of fields) this.#stream.write(part);
+  }
+
+  respondInParts(sizeBytes: number): (bytes: Buffer) => void {
+    this.#begin();
+    this.#stream.write(framed(Buffer.alloc(PREFIX_BYTES), sizeBytes));
+    return (bytes) => {
+      if (!this.#isEnded) this.#stream.write(bytes);
+    };
   }
 
   /** Sends the response headers if needed, and counts a response message. */

@@ -3,6 +3,7 @@
  * operator endpoints are written against this interface.
  */
 
+import type { Writable } from 'node:stream';
 import type { Outbox } from '../calls/outbox.ts';
 import type { OnCacheHit } from './response-cache.ts';
 
@@ -49,8 +50,6 @@ export type Exchange = {
   readonly queuedBytes: number;
   /** Tracks the unread responses of this connection. */
   readonly outbox: Outbox;
-  /** Declares the response to be that of a read. Absent if the outbox counts every response. */
-  readonly markAsRead?: () => void;
   listener: ExchangeListener | undefined;
   /**
    * Caches the coming response for identical requests, for as long as the node's StateVersion is
@@ -124,6 +123,11 @@ export function respondText(
     'x-content-type-options': 'nosniff',
   };
   respondWith(exchange, status, { ...headers, ...more }, text);
+}
+
+/** Returns the bytes that wait in a stream, or 0 if they are too few for it to emit 'drain'. */
+export function backlogOf({ writableLength, writableNeedDrain, writableEnded }: Writable): number {
+  return writableNeedDrain || writableEnded ? writableLength : 0;
 }
 
 /** Splits a request target into its path and query string. */

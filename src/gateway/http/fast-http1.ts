@@ -19,7 +19,13 @@ import type { Clock } from '../../base/clock.ts';
 import { readSocket } from '../../rpc/connections/read-socket.ts';
 import { writeWholeText } from '../../rpc/connections/write-socket.ts';
 import { Outbox, type Outboxes } from '../calls/outbox.ts';
-import { type Exchange, type ExchangeListener, type HttpHeaders, splitTarget } from './exchange.ts';
+import {
+  backlogOf,
+  type Exchange,
+  type ExchangeListener,
+  type HttpHeaders,
+  splitTarget,
+} from './exchange.ts';
 import { dateHeader, Http1Response } from './http1-response.ts';
 import { HEAD_BYTES_MAX, type RequestHead, readHead } from './request-head.ts';
 import {
@@ -223,9 +229,8 @@ class FastConnection implements TimedConnection {
   }
 
   #noteQueued(): void {
-    const { writableLength } = this.socket;
-    if (writableLength > 0 || this.#outbox !== undefined)
-      this.outbox.setQueuedBytes(writableLength);
+    const bytes = backlogOf(this.socket);
+    if (bytes > 0 || this.#outbox !== undefined) this.outbox.setQueuedBytes(bytes);
   }
 
   readonly #onDrain = (): void => {
@@ -286,7 +291,7 @@ class FastExchange implements Exchange {
   }
 
   get queuedBytes(): number {
-    return this.#connection.socket.writableLength;
+    return backlogOf(this.#connection.socket);
   }
 
   get outbox(): Outbox {

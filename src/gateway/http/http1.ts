@@ -4,7 +4,13 @@ import { createServer, IncomingMessage, type Server, type ServerResponse } from 
 import type { Socket } from 'node:net';
 import { Outbox, type Outboxes } from '../calls/outbox.ts';
 import { HEADER_LIST_BYTES_MAX } from '../http2/hpack.ts';
-import { type Exchange, type ExchangeListener, type HttpHeaders, splitTarget } from './exchange.ts';
+import {
+  backlogOf,
+  type Exchange,
+  type ExchangeListener,
+  type HttpHeaders,
+  splitTarget,
+} from './exchange.ts';
 import {
   type ExpectedInput,
   IDLE_MS,
@@ -145,7 +151,7 @@ class Pipeline implements TimedConnection {
   /** Recomputes the connection's queued bytes and updates its outbox. */
   changed(): void {
     let bytes = 0;
-    for (const { writableLength } of this.#responses) bytes += writableLength;
+    for (const response of this.#responses) bytes += backlogOf(response);
     this.outbox.setQueuedBytes(bytes);
   }
 }
@@ -187,7 +193,7 @@ class Http1Exchange implements Exchange {
   }
 
   get queuedBytes(): number {
-    return this.#response.writableLength;
+    return backlogOf(this.#response);
   }
 
   get origin(): string {
@@ -215,5 +221,6 @@ class Http1Exchange implements Exchange {
 
   end(): void {
     this.#response.end();
+    this.#pipeline.changed();
   }
 }

@@ -32,10 +32,6 @@ export class Http2Exchange implements Exchange, StreamListener {
     return this.#stream.queuedBytes;
   }
 
-  markAsRead(): void {
-    this.#stream.isRead = true;
-  }
-
   header(name: string): string | undefined {
     for (const [each, value] of this.#stream.headers) if (each === name) return value;
     return undefined;

@@ -16,7 +16,7 @@ import type { Duplex } from 'node:stream';
 import { type WebSocket, WebSocketServer } from 'ws';
 import { STREAM_QUEUED_BYTES_MAX } from '../../../include/gateway.ts';
 import { Outbox, type Outboxes } from '../calls/outbox.ts';
-import { type Exchange, type ExchangeListener, splitTarget } from './exchange.ts';
+import { backlogOf, type Exchange, type ExchangeListener, splitTarget } from './exchange.ts';
 
 /** Close status codes (RFC 6455 section 7.4.1). */
 const CloseCode = { Normal: 1_000, GoingAway: 1_001 } as const;
@@ -117,7 +117,7 @@ export class WebSocketExchange implements Exchange {
   }
 
   get queuedBytes(): number {
-    return this.#socket.writableLength;
+    return backlogOf(this.#socket);
   }
 
   get origin(): string {

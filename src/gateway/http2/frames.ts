@@ -27,14 +27,14 @@ export const HEADER_BLOCK_BYTES_MAX = 64 * 1024;
 /** Maximum frames in an HTTP/2 header block. More close the connection. */
 export const HEADER_BLOCK_FRAMES_MAX = 32;
 
-/** Socket backlog above which the server stops sending DATA. */
-export const SOCKET_QUEUED_BYTES_MAX = 1024 * 1024;
+/** Socket backlog above which the server stops sending DATA. No budget counts these bytes. */
+export const SOCKET_QUEUED_BYTES_MAX = 128 * 1024;
 
 /**
  * Socket backlog above which the server stops reading. DATA alone stays below it, so a large
  * download on a slow link does not keep the client's requests out.
  */
-export const SOCKET_PAUSE_BYTES = 2.5 * SOCKET_QUEUED_BYTES_MAX;
+export const SOCKET_PAUSE_BYTES = 2.5 * 1024 * 1024;
 
 /** The period over which CONTROL_FRAMES_MAX and RAPID_RESETS_MAX are counted. */
 export const FLOOD_WINDOW_MS = 10_000;

@@ -54,17 +54,12 @@ export class Http2Stream implements Unread {
   queuedBytes = 0;
   /** When the request headers were read. */
   openedMs = 0;
-  /** Whether the response is that of a read, which the outbox paces. Set before the first write. */
-  isRead = false;
 
   readonly #owner: StreamOwner;
   /** Queued buffers. Allocated lazily, since most responses are sent immediately. */
   #waiting: Ring<Buffer> | undefined = undefined;
   /** Bytes of the first queued buffer that have been sent. */
   #sentBytes = 0;
-  /** The queued bytes that the outbox knows of, and how many of them the send window allowed. */
-  #reportedBytes = 0;
-  #reportedSendableBytes = 0;
   /** The pending end of the stream: a trailer block, or `true` for no trailers. */
   #end: Buffer | true | undefined = undefined;
 
@@ -87,6 +82,10 @@ export class Http2Stream implements Unread {
     return this.#owner.outbox;
   }
 
+  get waitsForConnection(): boolean {
+    return this.sendWindow > 0;
+  }
+
   /** Sends the response headers. With `isEnd`, they are the whole response. */
   respond(block: Buffer, isEnd = false): void {
     if (this.isEnded) return;
@@ -98,11 +97,12 @@ export class Http2Stream implements Unread {
   write(bytes: Buffer): void {
     if (this.isEnded || bytes.length === 0) return;
     const sent = this.queuedBytes > 0 ? 0 : this.#owner.sendData(this, bytes);
-    if (sent === bytes.length) return;
+    if (sent === bytes.length || this.isEnded) return;
     this.#waiting ??= new Ring();
-    this.#waiting.push(sent === 0 ? bytes : bytes.subarray(sent));
-    this.queuedBytes += bytes.length - sent;
-    this.#report();
+    this.#waiting.push(bytes);
+    this.#sentBytes += sent;
+    this.#addQueued(bytes.length - sent);
+    this.outbox.all.retain(bytes);
   }
 
   /** Ends the response after all queued bytes, with trailers if given. */
@@ -129,7 +129,7 @@ export class Http2Stream implements Unread {
 
   /** Resets the stream to free memory, or closes the connection if that is what does not read. */
   evict(): void {
-    if (this.sendWindow > 0) return this.outbox.evict();
+    if (this.waitsForConnection) return this.outbox.evict();
     // etcd's clients resume a watch after Internal, but not after ResourceExhausted. REFUSED_STREAM
     // would make gRPC repeat a write.
     this.reset(H2Error.Internal);
@@ -142,15 +142,12 @@ export class Http2Stream implements Unread {
     if (this.sendWindow > WINDOW_BYTES_MAX) {
       throw new ConnectionError(H2Error.FlowControl, 'stream flow-control window overflow');
     }
-    this.#report();
   }
 
   /** Sends as many queued bytes as are allowed now. */
   resume(): void {
     if (this.isEnded || this.queuedBytes === 0) return;
-    const isDone = this.#sendWaiting();
-    this.#report();
-    if (!isDone || this.isEnded) return;
+    if (!this.#sendWaiting() || this.isEnded) return;
     if (this.#end !== undefined) this.#sendEnd(this.#end);
     else this.listener?.onDrain();
   }
@@ -161,27 +158,23 @@ export class Http2Stream implements Unread {
     for (let next = waiting?.peek(); next !== undefined; next = waiting?.peek()) {
       const rest = this.#sentBytes === 0 ? next : next.subarray(this.#sentBytes);
       const sent = this.#owner.sendData(this, rest);
-      this.queuedBytes -= sent;
+      if (this.isEnded) return false;
+      this.#addQueued(-sent);
       if (sent < rest.length) {
         this.#sentBytes += sent;
         return false;
       }
       this.#sentBytes = 0;
       waiting?.shift();
+      this.outbox.all.release(next);
     }
     return true;
   }
 
-  /** Reports the queued bytes to the outbox. Those beyond the send window delay no other stream. */
-  #report(): void {
-    const { queuedBytes, isRead } = this;
-    if (queuedBytes === 0 && this.#reportedBytes === 0) return;
-    const sendableBytes = isRead ? Math.min(queuedBytes, Math.max(0, this.sendWindow)) : 0;
-    const deltaBytes = queuedBytes - this.#reportedBytes;
-    const congestedBytes = sendableBytes - this.#reportedSendableBytes;
-    this.#reportedBytes = queuedBytes;
-    this.#reportedSendableBytes = sendableBytes;
-    this.outbox.changed(this, deltaBytes, isRead ? deltaBytes : 0, congestedBytes);
+  #addQueued(deltaBytes: number): void {
+    if (deltaBytes === 0) return;
+    this.queuedBytes += deltaBytes;
+    this.outbox.all.changed(this, deltaBytes);
   }
 
   #sendEnd(trailer: Buffer | true): void {
@@ -192,8 +185,8 @@ export class Http2Stream implements Unread {
 
   #finish(): void {
     this.isEnded = true;
-    this.queuedBytes = 0;
-    this.#report();
+    this.#addQueued(-this.queuedBytes);
+    while (this.#waiting?.peek() !== undefined) this.outbox.all.release(this.#waiting.shift()!);
     this.#waiting = undefined;
     this.#owner.onEnded(this);
   }

@@ -23,6 +23,7 @@ import { cookieToken } from '../http/cookie.ts';
 import {
   type Exchange,
   type ExchangeListener,
+  type HttpHeaders,
   headersOfStatus,
   respondText,
   respondWith,
@@ -108,10 +109,6 @@ export class JsonCall implements Call, ExchangeListener {
     return this.#exchange.queuedBytes;
   }
 
-  markAsRead(): void {
-    this.#exchange.markAsRead?.();
-  }
-
   metadata(name: string): string | undefined {
     return this.#exchange.header(`grpc-metadata-${name}`) ?? this.#exchange.header(name);
   }
@@ -122,6 +119,18 @@ export class JsonCall implements Call, ExchangeListener {
     this.#settle(GrpcCode.Ok);
     const body = toJsonPieces(this.#entry.method.response, response);
     respondWith(this.#exchange, 200, JSON_HEADERS, body);
+  }
+
+  get respondInParts(): Call['respondInParts'] {
+    const exchange = this.#exchange;
+    if (exchange.writeBytes === undefined) return undefined;
+    return (sizeBytes) => {
+      this.#entry.meter.sentCount += 1;
+      this.#begin(200, { 'content-length': String(sizeBytes) });
+      return (bytes) => {
+        if (!this.#isEnded) exchange.writeBytes!(bytes);
+      };
+    };
   }
 
   send(response: unknown): void {
@@ -142,6 +151,9 @@ export class JsonCall implements Call, ExchangeListener {
       this.#begin(httpStatusOf(code, this.#release));
       this.#exchange.write(errorLine(status, this.#release));
       this.#exchange.end();
+    } else if (this.#hasHead) {
+      // Only the end of the connection shows that a body is incomplete.
+      this.outbox.evict();
     } else respondError(this.#exchange, this.#release, status);
   }
 
@@ -270,10 +282,10 @@ export class JsonCall implements Call, ExchangeListener {
     this.onEnded?.();
   }
 
-  #begin(status: number): void {
+  #begin(status: number, more?: HttpHeaders): void {
     if (this.#hasHead) return;
     this.#hasHead = true;
-    this.#exchange.respond(status, { ...headersOfStatus(status), ...JSON_HEADERS });
+    this.#exchange.respond(status, { ...headersOfStatus(status), ...JSON_HEADERS, ...more });
   }
 
   #settle(code: GrpcCode): void {

@@ -131,6 +131,11 @@ function countedFamilies({ meters, traffic, streams }: MetricsSources): MetricFa
       'Client connections refused because the connection limit was reached.',
       traffic.refusedCount,
     ),
+    counter(
+      'kvorum_gateway_unread_streams_ended_total',
+      'Streams or connections ended to free the memory of responses that were not being read.',
+      traffic.evictedCount,
+    ),
     gauge('kvorum_gateway_calls', 'Unary calls in flight.', meters.counts.callCount),
     gauge(
       'kvorum_gateway_memory_bytes',

@@ -148,7 +148,6 @@ export class Keys {
         this.#respond(exchange, reply, showEvent);
       };
       const caller = { principal, origin, pendingRequests, outbox };
-      exchange.markAsRead?.();
       this.#node.read({ type: FrameType.V2Read, body: request.read }, onReply, fail, caller);
     } else {
       const { wait, isStream } = request;

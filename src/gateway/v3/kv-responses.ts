@@ -9,6 +9,9 @@ import {
   type TxnOpResult,
   type TxnResult,
 } from '../../../include/kvstore.ts';
+import type { RangeReply } from '../../../include/rpc.ts';
+import { decode } from '../../etcd/protobuf/decode.ts';
+import { WireReader } from '../../etcd/protobuf/wire.ts';
 import type { ResponseHeader } from '../../etcd/schema/header.ts';
 import type {
   DeleteRangeResponse,
@@ -17,7 +20,7 @@ import type {
   ResponseOp,
   TxnResponse,
 } from '../../etcd/schema/kv.ts';
-import type { KeyValue } from '../../etcd/schema/mvccpb.ts';
+import { KeyValue } from '../../etcd/schema/mvccpb.ts';
 
 /** Converts a key-value pair. */
 export function pairOf(kv: NodeKeyValue): KeyValue {
@@ -37,6 +40,20 @@ export function rangeResponse(
   { kvs, more, count }: Omit<RangeResult, 'revision'>,
 ): RangeResponse {
   return { header, kvs: kvs.map(pairOf), more, count };
+}
+
+/** The number of pairs in a page, and the key of the last one. */
+type Extent = { readonly pairCount: number; readonly lastKey: Buffer | undefined };
+
+/** Measures a page. Of pairs that the node encoded as protobuf, it decodes only the last. */
+export function extentOf({ kvs, messages }: RangeReply): Extent {
+  if (messages === undefined || messages.length === 0) {
+    return { pairCount: kvs.length, lastKey: kvs.at(-1)?.key };
+  }
+  const reader = new WireReader(messages);
+  let pairCount = 0;
+  while (reader.nextField(messages.length)) pairCount += 1;
+  return { pairCount, lastKey: decode(KeyValue, messages, reader.valueStart, messages.length).key };
 }
 
 /** Builds a Put response. */

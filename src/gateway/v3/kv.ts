@@ -2,18 +2,20 @@
 
 import { GATEWAY_TIMEOUT_MS, PHYSICAL_COMPACTION_TIMEOUT_MS } from '../../../include/gateway.ts';
 import type { RangeRequest as NodeRangeRequest } from '../../../include/kvstore.ts';
-import { FrameType, type KvorumError, type TxnReply } from '../../../include/rpc.ts';
-import { KVService, type RangeRequest, type RangeResponse } from '../../etcd/schema/kv.ts';
+import { FrameType } from '../../../include/rpc.ts';
+import { KVService, type RangeRequest } from '../../etcd/schema/kv.ts';
 import { isReadTxn } from '../../rpc/codecs/request-columns.ts';
-import { type Call, failCall, OK } from '../calls/call.ts';
+import { type Call, failCall } from '../calls/call.ts';
 import type { Methods } from '../calls/methods.ts';
 import type { NodeClient } from '../calls/node-client.ts';
+import { KvReads } from './kv-reads.ts';
 import { deleteRequest, putRequest, rangeRequest, txnRequest } from './kv-requests.ts';
-import { deleteResponse, putResponse, rangeResponse, txnResponse } from './kv-responses.ts';
+import { deleteResponse, putResponse, txnResponse } from './kv-responses.ts';
 import { streamRange } from './range-stream.ts';
 
 /** Registers the KV service. */
-export function addKv(methods: Methods, node: NodeClient): void {
+export function addKv(methods: Methods, node: NodeClient, threadCount: number): void {
+  const reads = new KvReads(node, threadCount);
   methods.unary(KVService.Put, (request, call) => {
     node.send(
       { type: FrameType.Put, body: putRequest(request) },
@@ -23,14 +25,7 @@ export function addKv(methods: Methods, node: NodeClient): void {
     );
   });
   methods.unary(KVService.Range, (request, call) => {
-    attempt(call, () => {
-      node.read(
-        { type: FrameType.Range, body: rangeFor(call, request) },
-        (reply) => sendRange(call, rangeResponse(node.header(reply), reply), reply.messages),
-        (error) => failCall(call, error),
-        call,
-      );
-    });
+    attempt(call, () => reads.range(rangeFor(call, request), call));
   });
   methods.unary(KVService.DeleteRange, (request, call) => {
     node.send(
@@ -42,15 +37,14 @@ export function addKv(methods: Methods, node: NodeClient): void {
   });
   methods.unary(KVService.Txn, (request, call) => {
     attempt(call, () => {
-      const txn = {
-        type: FrameType.Txn,
-        body: txnRequest(request, node.limits.txnOpsMax),
-      } as const;
-      const onReply = (reply: TxnReply): void =>
-        call.respond(txnResponse(node.header(reply), reply));
-      const fail = (error: KvorumError): void => failCall(call, error);
-      if (isReadTxn(txn.body)) node.read(txn, onReply, fail, call);
-      else node.send(txn, onReply, fail, call);
+      const body = txnRequest(request, node.limits.txnOpsMax);
+      if (isReadTxn(body)) return reads.txn(body, call);
+      node.send(
+        { type: FrameType.Txn, body },
+        (reply) => call.respond(txnResponse(node.header(reply), reply)),
+        (error) => failCall(call, error),
+        call,
+      );
     });
   });
   methods.unary(KVService.Compact, ({ revision, physical }, call) => {
@@ -74,17 +68,6 @@ function rangeFor(call: Call<never>, request: RangeRequest): NodeRangeRequest {
   const asMessages = request.range_end.length > 0 && call.sendEncoded !== undefined;
   const range = rangeRequest(request);
   return asMessages ? { ...range, asMessages } : range;
-}
-
-/** Sends a Range response. @param messages the pairs, if the node encoded them as protobuf */
-function sendRange(
-  call: Call<RangeResponse>,
-  response: RangeResponse,
-  messages: Buffer | undefined,
-): void {
-  if (messages === undefined) return call.respond(response);
-  call.sendEncoded?.(response, messages);
-  call.end(OK);
 }
 
 /** Runs `run` and fails the call if it throws. */

@@ -7,6 +7,9 @@
  * If the client stops reading, a watch is paused only once it has events to deliver. An idle watch
  * stays registered with the node, which knows that it has missed nothing, even after a compaction.
  *
+ * While memory is short, a watch sends only as many revisions of a batch as its client takes. It
+ * gets the rest from the node again, once the client has read and there is room (outbox.ts).
+ *
  * A token is checked only when the client creates the watch, as in etcd. The watch resumes as the
  * token's user, so it outlives the token. The node still checks that user's permissions.
  *
@@ -17,12 +20,14 @@ import { WatchError, type WatchEvents } from '../../../include/client.ts';
 import { NoticeKind } from '../../../include/clients.ts';
 import { type Identity, NO_RANGE_END, type WatchEvent } from '../../../include/kvstore.ts';
 import { ENVELOPE_BYTES } from '../../../include/limits.ts';
+import { SMALL_MESSAGE_BYTES } from '../../../include/memory.ts';
 import { ErrorCode, KvorumError, type ReplyHeader } from '../../../include/rpc.ts';
 import { unpooledCopy } from '../../base/unpooled-copy.ts';
 import { ResumableWatch, type WatchSink } from '../../client/operations/resumable-watch.ts';
 import type { WatchCreateRequest } from '../../etcd/schema/watch.ts';
 import type { Call } from '../calls/call.ts';
 import type { NodeClient } from '../calls/node-client.ts';
+import type { Outbox } from '../calls/outbox.ts';
 
 /** Filter values of WatchCreateRequest. */
 const NO_PUT = 0;
@@ -51,6 +56,8 @@ export type WatchOwner = {
   readonly onFailed: (watch: ServedWatch, error: KvorumError) => void;
   /** Called when the client's cancellation is complete. `revision` is the node's revision. */
   readonly onCancelled: (watch: ServedWatch, revision: number) => void;
+  /** Returns whether another stream has queued these events, so that they need no more memory. */
+  readonly areQueued: (events: readonly WatchEvent[]) => boolean;
   /** Returns the client's backlog level. */
   readonly backlog: () => Backlog;
   /** The user of the client's token; undefined if there is none or it is not known yet. */
@@ -84,13 +91,15 @@ export class ServedWatch implements WatchSink {
   readonly #flow: ResumableWatch;
   readonly #hasFragments: boolean;
   readonly #fragmentBytesMax: number;
-  readonly #connectionId: number | undefined;
+  readonly #outbox: Outbox;
+  /** Ends the wait for room for the next events, or its reservation. */
+  #endClaim: (() => void) | undefined;
   /** The ID under which the node lists this watch as paused; 0 if it does not. */
   #pausedId = 0;
 
   constructor(
     node: NodeClient,
-    { principal, outbox: { connectionId } }: Pick<Call, 'principal' | 'outbox'>,
+    { principal, outbox }: Pick<Call, 'principal' | 'outbox'>,
     owner: WatchOwner,
     id: bigint,
     request: WatchCreateRequest,
@@ -100,13 +109,13 @@ export class ServedWatch implements WatchSink {
     this.key = unpooledCopy(request.key);
     this.#node = node;
     this.#owner = owner;
-    this.#connectionId = connectionId;
+    this.#outbox = outbox;
     this.#hasFragments = request.fragment;
     this.#fragmentBytesMax = node.limits.requestBytesMax + ENVELOPE_BYTES;
     this.#flow = new ResumableWatch({
       router: node.router,
       principal,
-      connectionId,
+      connectionId: outbox.connectionId,
       only: node.endpoint,
       sink: this,
       request: {
@@ -138,6 +147,7 @@ export class ServedWatch implements WatchSink {
 
   /** Cancels a created watch at the client's request, and notifies the owner when done. */
   cancel(): void {
+    this.#dropClaim();
     this.#reportReleased();
     this.#flow.end(new KvorumError(ErrorCode.Stopped), (revision) => {
       this.#owner.onCancelled(this, Math.max(this.revision, revision));
@@ -146,12 +156,17 @@ export class ServedWatch implements WatchSink {
 
   /** Ends the watch without notifying the owner. */
   close(): void {
+    this.#dropClaim();
     this.#reportReleased();
     this.#flow.end(new KvorumError(ErrorCode.Stopped));
   }
 
-  /** Resumes a watch that was paused by backpressure. */
+  /** Resumes a watch that was paused by its client's backlog. */
   resume(): void {
+    if (this.#endClaim === undefined) this.#resume();
+  }
+
+  #resume(): void {
     this.#reportReleased();
     this.#flow.resume();
   }
@@ -161,9 +176,10 @@ export class ServedWatch implements WatchSink {
   }
 
   isFull(): boolean {
-    const isFull = this.#owner.backlog() === Backlog.Full;
-    if (isFull) this.#reportPaused();
-    return isFull;
+    if (this.#owner.backlog() !== Backlog.Full) return false;
+    this.#dropClaim();
+    this.#reportPaused();
+    return true;
   }
 
   onAccepted(_next: number, head: ReplyHeader): void {
@@ -184,16 +200,47 @@ export class ServedWatch implements WatchSink {
       this.#owner.onProgress(this, this.revision);
       return;
     }
-    const parts = this.#hasFragments ? fragments(events, this.#fragmentBytesMax) : [events];
-    for (const [slot, part] of parts.entries()) {
-      this.#owner.onEvents(this, this.revision, part, slot < parts.length - 1);
-    }
+    this.#dropClaim();
+    if (this.#outbox.all.hasSpare(0) || this.#owner.areQueued(events)) this.#send(events);
+    else if (!this.#sendWhileRoom(events)) return;
     if (this.#owner.backlog() === Backlog.Small) return;
     this.#reportPaused();
     this.#flow.pause();
   }
 
+  /** Returns whether all events were sent. If not, the watch is held before the others. */
+  #sendWhileRoom(events: readonly WatchEvent[]): boolean {
+    for (const part of smallParts(events)) {
+      const sizeBytes = part.reduce((sum, event) => sum + sizeOf(event), 0);
+      const isClientBehind = this.#owner.backlog() !== Backlog.Small;
+      if (!isClientBehind && this.#outbox.hasRoom(sizeBytes)) {
+        this.#send(part);
+        continue;
+      }
+      const next = part[0]!.kv.modRevision;
+      this.#reportPaused(next);
+      this.#flow.holdFrom(next);
+      if (!isClientBehind) this.#endClaim = this.#outbox.reserve(sizeBytes, () => this.#resume());
+      return false;
+    }
+    return true;
+  }
+
+  #send(events: readonly WatchEvent[]): void {
+    if (!this.#hasFragments) return this.#owner.onEvents(this, this.revision, events, false);
+    const parts = fragments(events, this.#fragmentBytesMax);
+    for (const [slot, part] of parts.entries()) {
+      this.#owner.onEvents(this, this.revision, part, slot < parts.length - 1);
+    }
+  }
+
+  #dropClaim(): void {
+    this.#endClaim?.();
+    this.#endClaim = undefined;
+  }
+
   onFailed(error: KvorumError): void {
+    this.#dropClaim();
     this.#reportReleased();
     if (error instanceof WatchError) this.#owner.onCompacted(this, error.compactRevision);
     else if (this.isCreated) this.#owner.onFailed(this, error);
@@ -201,18 +248,33 @@ export class ServedWatch implements WatchSink {
   }
 
   /** Has the node keep listing and counting the watch, which is about to be cancelled there. */
-  #reportPaused(): void {
-    const { watchId, next, isLive } = this.#flow;
+  #reportPaused(next: number = this.#flow.next): void {
+    const { watchId, isLive } = this.#flow;
     if (!isLive) return;
     this.#pausedId = watchId;
-    this.#node.notices?.send(this.#connectionId, { kind: NoticeKind.Paused, watchId, next });
+    this.#node.notices?.send(this.#outbox.connectionId, { kind: NoticeKind.Paused, watchId, next });
   }
 
   #reportReleased(): void {
     const watchId = this.#pausedId;
     if (watchId === 0) return;
     this.#pausedId = 0;
-    this.#node.notices?.send(this.#connectionId, { kind: NoticeKind.Released, watchId });
+    this.#node.notices?.send(this.#outbox.connectionId, { kind: NoticeKind.Released, watchId });
+  }
+}
+
+/** Splits events between revisions, into small messages as far as that is possible. */
+function* smallParts(events: readonly WatchEvent[]): Generator<readonly WatchEvent[]> {
+  let start = 0;
+  let sizeBytes = 0;
+  for (const [slot, event] of events.entries()) {
+    sizeBytes += sizeOf(event);
+    const next = events[slot + 1];
+    if (next?.kv.modRevision === event.kv.modRevision) continue;
+    if (next !== undefined && sizeBytes + sizeOf(next) <= SMALL_MESSAGE_BYTES) continue;
+    yield events.slice(start, slot + 1);
+    start = slot + 1;
+    sizeBytes = 0;
   }
 }
 

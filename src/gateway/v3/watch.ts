@@ -173,6 +173,11 @@ class WatchCall implements Receiver<WatchRequest>, WatchOwner {
     this.#send({ header: this.#node.headerAt(revision), watch_id: watch.id, canceled: true });
   }
 
+  areQueued(events: readonly WatchEvent[]): boolean {
+    const bytes = this.#call.sendEncoded && cachedEncoding(events);
+    return bytes !== undefined && this.#call.outbox.all.has(bytes);
+  }
+
   backlog(): Backlog {
     const { queuedBytes, outbox } = this.#call;
     const bytesMax = outbox.streamBytesMax;
@@ -366,10 +371,17 @@ let last: { readonly events: readonly WatchEvent[]; readonly bytes: Buffer } | u
 
 /** Encodes events as a field of WatchResponse. The result is shared and must not be modified. */
 function encodeEvents(events: readonly WatchEvent[]): Buffer {
-  if (last?.events !== events) {
-    last = { events, bytes: encodeField(WatchResponse, 'events', eventsOf(events)) };
-  }
+  const cached = cachedEncoding(events);
+  if (cached !== undefined) return cached;
+  last = { events, bytes: encodeField(WatchResponse, 'events', eventsOf(events)) };
   return last.bytes;
+}
+
+/** A list that was split, or assembled from fragments, is another list of the same events. */
+function cachedEncoding(events: readonly WatchEvent[]): Buffer | undefined {
+  if (last?.events.length !== events.length) return undefined;
+  const isSame = last.events === events || last.events.every((each, slot) => each === events[slot]);
+  return isSame ? last.bytes : undefined;
 }
 
 /** Converts a node's events to etcd's. */

@@ -39,6 +39,11 @@ export type Candidate = {
   value: Buffer | undefined;
 };
 
+/** Returns whether the sweep may have removed records of a revision. */
+export function isGone({ compactRevision, holds }: StoreState, revision: number): boolean {
+  return revision < compactRevision && revision < holds.oldest;
+}
+
 /** Returns the candidate for a key's newest revision. */
 export function newestOf(key: Buffer, keyRecord: Buffer): Candidate {
   return {
@@ -53,7 +58,7 @@ export function newestOf(key: Buffer, keyRecord: Buffer): Candidate {
 }
 
 /**
- * Returns the candidate for a key at `revision`, which must not be compacted.
+ * Returns the candidate for a key at `revision`, which must not be gone.
  * @param chain the key's record, from Keys or Tombstones
  * @param isDeleted whether the record is from Tombstones
  * @returns undefined if the key did not exist at that revision
@@ -66,7 +71,7 @@ export function asOf(
   revision: number,
 ): Candidate | undefined {
   if (headMain(chain) <= revision) return isDeleted ? undefined : newestOf(key, chain);
-  const found = findInChain(state, chain, revision);
+  const found = findInChain(state, state.holds.tombstoneAfter(key, revision) ?? chain, revision);
   if (found === undefined || isDeletion(found.record)) return undefined;
   const { record, main: modRevision } = found;
   const { createRevision, version, lease } = toKeyValue(record, modRevision, NO_VALUE);

@@ -1,17 +1,22 @@
 /**
- * Lists the leases, or the keys of one lease, in steps. Leases have no history, so a list that
- * takes several steps may or may not show the changes that were applied in between.
+ * Lists the leases, or the keys of one lease, in steps. The keys are those of one revision. Leases
+ * have no history, so their list may or may not show the leases granted or revoked meanwhile.
  */
 
 import { type LeaseList, Table } from '../../../include/kvstore.ts';
+import { MEMORY_PAIR_BYTES } from '../../../include/memory.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
-import { readLease } from '../records/key.ts';
+import { encodeRevisionKey, readCounter, readLease } from '../records/key.ts';
+import { isDeletion, NO_VALUE, toKeyValue } from '../records/revision.ts';
 import { attachedKey, attachmentsOf, hasLease } from '../state/lease-table.ts';
 import type { StoreState } from '../state/store-state.ts';
 import { isWithin } from './live-keys.ts';
 import { PAIR_BYTES } from './pair-list.ts';
 import { scanSome } from './scan-some.ts';
-import { type StepBudget, type Steps, yieldIfSpent } from './steps.ts';
+import { type StepBudget, type Steps, spendBytes, yieldIfSpent } from './steps.ts';
+
+/** The cost of merging one key that is in memory already. */
+const MERGE_VISITS = 0.25;
 
 /** The table's keys are unsigned, so the negative IDs are its second half. */
 const HALVES = [
@@ -44,6 +49,7 @@ export function* readLeaseList(
         });
       }
       ids.push(...batch);
+      budget.heldBytes += batch.size * PAIR_BYTES;
       from = rest;
     }
   }
@@ -52,6 +58,70 @@ export function* readLeaseList(
 
 /** Implements Store.beginLeaseKeys. */
 export function* readLeaseKeys(
+  budget: StepBudget,
+  id: bigint,
+  bytesMax: number,
+  isReadable: (key: Buffer) => boolean,
+): Steps<Buffer[] | ErrorCode> {
+  for (;;) {
+    const { revision } = budget.state();
+    const scanned = yield* scanKeys(budget, id, bytesMax, isReadable);
+    if (typeof scanned === 'number' || budget.state().revision === revision) return scanned;
+    if (!hasLease(budget.state(), id)) return [];
+    const deletions = [...budget.state().deletions];
+    const changes = yield* readChanges(budget, id, revision);
+    if (changes === undefined) continue;
+    const keys: Buffer[] = [];
+    for (const key of withChanges(scanned, changes)) {
+      if (budget.visitsLeft <= 0) yield* yieldIfSpent(budget);
+      budget.visitsLeft -= MERGE_VISITS;
+      if (isBeingDeleted({ deletions }, key)) continue;
+      if (!isReadable(key)) return ErrorCode.PermissionDenied;
+      keys.push(key);
+    }
+    return keys;
+  }
+}
+
+/** Says for each changed key, as latin-1, whether it is attached to the lease afterwards. */
+type Changes = Map<string, boolean>;
+
+/** Reads the changes after a revision, up to now. Returns undefined if they are compacted. */
+function* readChanges(
+  budget: StepBudget,
+  id: bigint,
+  revision: number,
+): Steps<Changes | undefined> {
+  const changes: Changes = new Map();
+  const to = encodeRevisionKey(budget.state().revision + 1, 0);
+  for (let from: Buffer | undefined = encodeRevisionKey(revision + 1, 0); from !== undefined; ) {
+    yield* yieldIfSpent(budget);
+    if (readCounter(from, 0) < budget.state().compactRevision) return undefined;
+    from = scanSome(budget, Table.Revisions, { from, to, reverse: false }, (_, record) => {
+      const { key, lease } = toKeyValue(record, 0, NO_VALUE);
+      changes.set(key.toString('latin1'), !isDeletion(record) && lease === id);
+      spendBytes(budget, record.length);
+    });
+  }
+  return changes;
+}
+
+/** Merges sorted keys with the changes to them, in order. */
+function* withChanges(keys: readonly Buffer[], changes: Changes): Generator<Buffer> {
+  const added = [...changes.keys()].filter((name) => changes.get(name)).sort();
+  let slot = 0;
+  for (const key of keys) {
+    const name = key.toString('latin1');
+    for (; slot < added.length && added[slot]! < name; slot += 1) {
+      yield Buffer.from(added[slot]!, 'latin1');
+    }
+    if (!changes.has(name)) yield key;
+  }
+  for (const name of added.slice(slot)) yield Buffer.from(name, 'latin1');
+}
+
+/** Scans a lease's keys. A key that changes between two steps may or may not be among them. */
+function* scanKeys(
   budget: StepBudget,
   id: bigint,
   bytesMax: number,
@@ -71,6 +141,7 @@ export function* readLeaseKeys(
       keys.push(key);
       sizeBytes += key.length + PAIR_BYTES;
     });
+    budget.heldBytes = sizeBytes + keys.length * MEMORY_PAIR_BYTES;
     if (isDenied) return ErrorCode.PermissionDenied;
     if (sizeBytes > bytesMax) return ErrorCode.ReplyTooLarge;
   }
@@ -78,6 +149,6 @@ export function* readLeaseKeys(
 }
 
 /** Returns whether a range deletion in progress has yet to remove a key. */
-function isBeingDeleted({ deletions }: StoreState, key: Buffer): boolean {
+function isBeingDeleted({ deletions }: Pick<StoreState, 'deletions'>, key: Buffer): boolean {
   return deletions.some((deletion) => deletion.lease === 0n && isWithin(deletion, key));
 }

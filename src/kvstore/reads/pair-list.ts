@@ -48,15 +48,16 @@ export class PairList {
 
   /** Adds the next candidate that passed the filters. Returns whether more are wanted. */
   add(state: StoreState, candidate: Candidate): boolean {
-    const { limit, pageBytes, keysOnly } = this.#request;
+    const { limit, pageBytes, keysOnly, hold } = this.#request;
     const { kvs } = this;
-    if (limit > 0 && kvs.length >= limit) {
+    if (limit > 0 && kvs.length + (hold?.skipCount ?? 0) >= limit) {
       this.hasMore = true;
       return false;
     }
     const kv = toPair(candidate, keysOnly ? NO_VALUE : fetch(state, candidate));
     const pairBytes = this.pairBytes + kv.key.length + kv.value.length;
-    if (pageBytes > 0 && pairBytes > pageBytes && kvs.length > 0) {
+    const overheadBytes = hold === undefined ? 0 : kvs.length * PAIR_BYTES;
+    if (pageBytes > 0 && pairBytes + overheadBytes > pageBytes && kvs.length > 0) {
       this.hasMore = true;
       return false;
     }

@@ -16,10 +16,11 @@ import {
   SortTarget,
   Table,
 } from '../../../include/kvstore.ts';
+import { MEMORY_PAIR_BYTES } from '../../../include/memory.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
 import { revisionBytes, storedValue } from '../records/revision.ts';
 import type { StoreState } from '../state/store-state.ts';
-import { asOf, type Candidate, fetch, newestRevision } from './candidate.ts';
+import { asOf, type Candidate, fetch, isGone, newestRevision } from './candidate.ts';
 import { countKeys } from './count.ts';
 import { boundsOf, boundsOfSpan, isSingleKey } from './key-range.ts';
 import { isLogicallyDeleted } from './live-keys.ts';
@@ -65,7 +66,7 @@ export function* readRange(
 ): Steps<RangeResult | ErrorCode> {
   if (isSingleKey(request)) return readKey(budget.state(), request, bytesMax, current);
   const revision = request.revision <= 0 ? current : request.revision;
-  const errorCode = checkRevision(budget.state(), revision, current);
+  const errorCode = admit(budget.state(), request, revision, current);
   if (errorCode !== 0) return errorCode;
   const ranges = parts?.map(boundsOfSpan) ?? [boundsOf(request)];
   const pairs = new PairList(request, bytesMax);
@@ -88,6 +89,20 @@ export function checkRevision(state: StoreState, revision: number, current: numb
   return revision < state.compactRevision ? ErrorCode.Compacted : 0;
 }
 
+/** Like checkRevision, and takes or releases the request's hold. */
+function admit(
+  state: StoreState,
+  { hold }: RangeRequest,
+  revision: number,
+  current: number,
+): ErrorCode | 0 {
+  if (hold?.isReleased === true) state.holds.release(hold.id);
+  else if (hold !== undefined && revision <= current) {
+    return state.holds.take(hold.id, revision, state.compactRevision) ? 0 : ErrorCode.Compacted;
+  }
+  return checkRevision(state, revision, current);
+}
+
 /** Serves a range request for a single key. */
 function readKey(
   state: StoreState,
@@ -96,7 +111,7 @@ function readKey(
   current: number,
 ): RangeResult | ErrorCode {
   const revision = request.revision <= 0 ? current : request.revision;
-  const errorCode = checkRevision(state, revision, current);
+  const errorCode = admit(state, request, revision, current);
   if (errorCode !== 0) return errorCode;
   const candidate = findKey(state, request.key, revision);
   const pairs = new PairList(request, bytesMax);
@@ -113,7 +128,8 @@ function readKey(
   return { revision: current, kvs: pairs.kvs, more: false, count };
 }
 
-function findKey(state: StoreState, key: Buffer, revision: number): Candidate | undefined {
+/** Returns a key as of a revision, if it existed. */
+export function findKey(state: StoreState, key: Buffer, revision: number): Candidate | undefined {
   const live = state.map.get(Table.Keys, key);
   if (live !== undefined) {
     return isLogicallyDeleted(state, key, live, revision)
@@ -181,6 +197,9 @@ function* readSorted(
     const recordBytes = value === undefined ? 0 : revisionBytes(candidate.key, value);
     spendBytes(budget, recordBytes);
     sizeBytes += candidate.key.length + recordBytes + PAIR_BYTES;
+    budget.heldBytes += candidate.key.length + recordBytes + MEMORY_PAIR_BYTES;
+    // An older revision of a key comes with its value, and all of them may not fit into memory.
+    if (!needsValues) candidate.value = undefined;
     const holdsTooMuch =
       returnsMany && candidates.length > SELECT_PAIRS_MAX && sizeBytes > bytesMax;
     if (sizeBytes > sortBytesMax || holdsTooMuch) pairs.errorCode = ErrorCode.ReplyTooLarge;
@@ -195,10 +214,14 @@ function* readSorted(
     pairs.errorCode = ErrorCode.Compacted;
   }
   if (pairs.errorCode !== 0) return undefined;
-  for (const candidate of yield* sortCandidates(budget, candidates, sortTarget, sortOrder)) {
+  const sorted = yield* sortCandidates(budget, candidates, sortTarget, sortOrder);
+  for (const candidate of sorted.slice(request.hold?.skipCount)) {
     yield* yieldIfSpent(budget);
-    if (revision < budget.state().compactRevision) pairs.errorCode = ErrorCode.Compacted;
-    if (pairs.errorCode !== 0 || !addPair(budget, pairs, candidate)) break;
+    if (isGone(budget.state(), revision)) pairs.errorCode = ErrorCode.Compacted;
+    if (pairs.errorCode !== 0) break;
+    const isComplete = candidate.keyRecord !== undefined || needsValues;
+    const found = isComplete ? candidate : findKey(budget.state(), candidate.key, revision)!;
+    if (!addPair(budget, pairs, found)) break;
   }
   return candidates.length >= most ? undefined : visited;
 }
@@ -223,6 +246,7 @@ function addPair(budget: StepBudget, pairs: PairList, candidate: Candidate): boo
   const bytesBefore = pairs.pairBytes;
   const isWanted = pairs.add(budget.state(), candidate);
   budget.visitsLeft -= 1;
+  budget.heldBytes += pairs.pairBytes - bytesBefore + MEMORY_PAIR_BYTES;
   spendBytes(budget, pairs.pairBytes - bytesBefore);
   return isWanted;
 }

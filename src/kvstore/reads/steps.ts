@@ -27,6 +27,8 @@ export type StepBudget = {
   readonly state: () => StoreState;
   /** Key visits left in this event-loop iteration. */
   visitsLeft: number;
+  /** The approximate memory of the result so far. A read that collects data adds to it. */
+  heldBytes: number;
 };
 
 /**
@@ -36,11 +38,13 @@ export type StepBudget = {
 export function beginSteps<T>(
   state: () => StoreState,
   read: (budget: StepBudget) => Steps<T>,
-): T | { readonly step: () => T | undefined } {
-  const steps = read({ state, visitsLeft: stepVisits(state()) });
+): T | { readonly step: () => T | undefined; readonly heldBytes: () => number } {
+  const budget = { state, visitsLeft: stepVisits(state()), heldBytes: 0 };
+  const steps = read(budget);
   const first = steps.next();
   if (first.done === true) return first.value;
   return {
+    heldBytes: () => budget.heldBytes,
     step: () => {
       const { done, value } = steps.next();
       return done === true ? value : undefined;
@@ -50,7 +54,7 @@ export function beginSteps<T>(
 
 /** Runs a stepwise read to completion, synchronously. */
 export function runAll<T>(state: StoreState, read: (budget: StepBudget) => Steps<T>): T {
-  const steps = read({ state: () => state, visitsLeft: Number.POSITIVE_INFINITY });
+  const steps = read({ state: () => state, visitsLeft: Number.POSITIVE_INFINITY, heldBytes: 0 });
   for (;;) {
     const step = steps.next();
     if (step.done === true) return step.value;

@@ -95,7 +95,7 @@ function resume({ cursor }: UsageRequest, { from }: ScanBounds): Batch {
 function findChains(state: StoreState, bounds: ScanBounds): Batch {
   const chains: Chain[] = [];
   const scan = (table: Table, to: Buffer | undefined): Buffer | undefined => {
-    const budget = { state: () => state, visitsLeft: state.limits.readVisitsMax };
+    const budget = { state: () => state, visitsLeft: state.limits.readVisitsMax, heldBytes: 0 };
     return scanSome(budget, table, { ...bounds, to }, (key, record) => {
       const isLive =
         table === Table.Keys && !isLogicallyDeleted(state, key, record, state.revision);

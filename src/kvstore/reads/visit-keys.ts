@@ -8,7 +8,7 @@
 
 import { type ScanBounds, Table } from '../../../include/kvstore.ts';
 import { keyAfter } from '../../base/key-prefix.ts';
-import { asOf, type Candidate } from './candidate.ts';
+import { asOf, type Candidate, isGone } from './candidate.ts';
 import { isLogicallyDeleted, visibleParts } from './live-keys.ts';
 import { type StepBudget, type Steps, visitsOf, yieldIfSpent } from './steps.ts';
 
@@ -46,7 +46,7 @@ export function* walkKeys(
   for (const bounds of ranges) {
     let rest: ScanBounds | undefined | typeof STOPPED = bounds;
     while (rest !== undefined) {
-      if (revision < budget.state().compactRevision) return false;
+      if (isGone(budget.state(), revision)) return false;
       rest = visitKeys(budget, rest, revision, take);
       budget.visitsLeft -= 1;
       yield* yieldIfSpent(budget);

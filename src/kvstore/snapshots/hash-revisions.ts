@@ -10,23 +10,31 @@ import { crc32 } from 'node:zlib';
 import { type HashResult, Table } from '../../../include/kvstore.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
 import { keyAfter } from '../../base/key-prefix.ts';
+import { findKey } from '../reads/range.ts';
 import { type StepBudget, type Steps, spendBytes, yieldIfSpent } from '../reads/steps.ts';
-import { encodeRevisionKey } from '../records/key.ts';
+import { encodeRevisionKey, readCounter } from '../records/key.ts';
+import { isDeletion, NO_VALUE, toKeyValue } from '../records/revision.ts';
 import type { StoreState } from '../state/store-state.ts';
-import { isSwept } from '../writes/compaction.ts';
+import { isSweepHeld, isSwept } from '../writes/compaction.ts';
 
 /**
  * Computes the CRC-32 of all revisions up to `requested`, in order.
  * @param requested a revision; 0 for the current one
+ * @param passesHolds whether to omit the revisions that a held sweep will remove, instead of waiting
  */
-export function* hashRevisions(pace: StepBudget, requested: number): Steps<HashResult | ErrorCode> {
+export function* hashRevisions(
+  pace: StepBudget,
+  requested: number,
+  passesHolds: boolean = false,
+): Steps<HashResult | ErrorCode> {
   const revision = requested > 0 ? requested : pace.state().revision;
   for (;;) {
     const state = pace.state();
     const { compactRevision } = state;
     if (revision < compactRevision) return ErrorCode.Compacted;
     if (revision > state.revision) return ErrorCode.FutureRevision;
-    if (isSettled(state, revision)) {
+    const isReady = isSwept(state) || (passesHolds && isSweepHeld(state));
+    if (isReady && state.deletions.every(({ main }) => main > revision)) {
       const hash = yield* hashUpTo(pace, state, revision);
       if (hash !== undefined) return { revision, compactRevision, hash };
     } else {
@@ -36,9 +44,14 @@ export function* hashRevisions(pace: StepBudget, requested: number): Steps<HashR
   }
 }
 
-/** Returns whether the sweep, and all deletions up to `revision`, have finished. */
-function isSettled(state: StoreState, revision: number): boolean {
-  return isSwept(state) && state.deletions.every(({ main }) => main > revision);
+/** Returns whether a record of Revisions remains once the sweep has finished. */
+function survivesSweep(state: StoreState, revisionKey: Buffer, record: Buffer): boolean {
+  const main = readCounter(revisionKey, 0);
+  if (main >= state.compactRevision) return true;
+  if (isDeletion(record)) return false;
+  const { key, version } = toKeyValue(record, main, NO_VALUE);
+  const kept = findKey(state, key, state.compactRevision);
+  return kept?.modRevision === main && kept.version === version;
 }
 
 /** @returns undefined when the store was compacted, or replaced, meanwhile */
@@ -54,7 +67,8 @@ function* hashUpTo(
   for (;;) {
     let last: Buffer | undefined;
     state.map.scan(Table.Revisions, { from, to, reverse: false }, (key, record) => {
-      hash = crc32(record, crc32(key, hash));
+      if (isSwept(state) || survivesSweep(state, key, record))
+        hash = crc32(record, crc32(key, hash));
       pace.visitsLeft -= 1;
       spendBytes(pace, record.length);
       last = key;

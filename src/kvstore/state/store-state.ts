@@ -40,6 +40,7 @@ import { loadOversized, type OversizedCounts, saveOversized } from '../records/o
 import { type AuthTable, loadAuth } from './auth-table.ts';
 import { CountCache } from './count-cache.ts';
 import { loadQuotas, type QuotaTable, saveQuotas } from './quota-table.ts';
+import { RevisionHolds } from './revision-holds.ts';
 import { loadSessions, type Sessions, saveSessions } from './session-table.ts';
 import { loadTimeBlocks, type TimeBlock } from './time-index.ts';
 import { loadV2, saveV2, type V2Table } from './v2-table.ts';
@@ -53,6 +54,7 @@ export type StoreState = {
   readonly valueCache: Spare<ValueCache>;
   /** Cache of the remaining key counts of paginated lists. */
   readonly counts: CountCache;
+  readonly holds: RevisionHolds;
   /** The newest revision. An empty store is at 1. */
   revision: number;
   /** The oldest revision that can be read. */
@@ -194,6 +196,7 @@ export function loadState(
     arena: new Arena({ keepsLarge: true, reusesShort: true }),
     valueCache: new Spare(() => new ValueCache()),
     counts: new CountCache(),
+    holds: new RevisionHolds(),
     revision: 1,
     compactRevision: NEVER_COMPACTED,
     sweptMain: 0,

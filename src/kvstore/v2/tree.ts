@@ -10,6 +10,7 @@ import {
   type V2Response,
   type V2Time,
 } from '../../../include/kvstore.ts';
+import { MEMORY_PAIR_BYTES } from '../../../include/memory.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
 import { bytesOfV2Node } from '../../base/v2-events.ts';
 import { type StepBudget, type Steps, spendBytes, yieldIfSpent } from '../reads/steps.ts';
@@ -115,6 +116,7 @@ function* collectDirectory(
       if (node.nodes !== undefined) directories.set(key, node);
       leftBytes -= bytesOfV2Node(key.length, child.value.length);
       leftNodes -= 1;
+      budget.heldBytes += key.length + child.value.length + MEMORY_PAIR_BYTES;
     };
     let after = '';
     do {

@@ -258,7 +258,7 @@ class Step {
       const isAhead = watch.nextMain > firstMain;
       const own = isAhead ? fromRevision(batch, watch.nextMain) : batch;
       if (own.events.length === 0 || watch.stream.isClosed) continue;
-      if (canDeliver(watch.stream)) {
+      if (canDeliver(watch.stream, pending.sizeBytes)) {
         if (isFragment && !watch.isMidRevision) this.#cohort.midRevision.push(watch);
         deliver(watch, own);
       } else {

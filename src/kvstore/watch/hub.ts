@@ -75,6 +75,7 @@ export function createWatchHub(state: () => StoreState): StoreWatches {
   return {
     open: (sink) => hub.open(sink),
     notify: () => hub.notify(),
+    isOverloaded: () => hub.isOverloaded,
     catchUp: () => hub.catchUp(),
     notifyProgress: () => hub.notifyProgress(),
     endAll: (code) => hub.endAll(code),
@@ -97,6 +98,8 @@ class Hub {
   readonly #progress = new ProgressNotifier();
   readonly #memory = new WatchMemory();
   #isCohortsTurn = false;
+  /** Whether a change matched many groups in the last step of `notify`. */
+  #isWide = false;
 
   constructor(state: () => StoreState) {
     this.#state = state;
@@ -136,6 +139,10 @@ class Hub {
     };
   }
 
+  get isOverloaded(): boolean {
+    return this.#isWide && this.#live.main <= this.#state().revision;
+  }
+
   counts(): WatchCounts {
     return countWatches(this.#streams);
   }
@@ -148,9 +155,9 @@ class Hub {
     // Several calls are needed only for a revision too large for one step, or for many matches.
     while (live.main <= state.revision) {
       const { main } = live;
-      const isWide = this.#advance(state, live, this.#parkLive);
+      this.#isWide = this.#advance(state, live, this.#parkLive);
       if (live.sub > 0 || live.main === main) return false;
-      if (isWide && live.main <= state.revision) return false;
+      if (this.#isWide && live.main <= state.revision) return false;
     }
     return !this.#lagging.needsRevision(state.compactRevision);
   }

@@ -15,8 +15,8 @@ import { chainIndexOf, encodeRevisionKey, headKey, readCounter } from '../record
 import { jumpKey, prevKey } from '../records/revision.ts';
 import type { StoreState } from '../state/store-state.ts';
 import { isCompacted } from './lagging-cohorts.ts';
-import { isWanted, toEvent, withPrevKv } from './revision-events.ts';
-import { deliver, type Watch, WatchOption } from './watch-state.ts';
+import { isWanted, sizeOf, toEvent, withPrevKv } from './revision-events.ts';
+import { canDeliver, deliver, type Watch, WatchOption } from './watch-state.ts';
 
 /** Reading this many bytes of revisions costs as much as one visit. */
 const VISIT_BYTES = 1024;
@@ -64,6 +64,8 @@ export function deliverKeyHistory(
     const event = toEvent(record, main);
     events.push(hasPrevKv ? withPrevKv(state, record, event) : event);
   }
+  const sizeBytes = events.reduce((sum, event) => sum + sizeOf(event), 0);
+  if (sizeBytes > 0 && !canDeliver(watch.stream, sizeBytes)) return visits;
   const lastDelivered = history.hasMore ? history.revisions.at(-1) : undefined;
   watch.nextMain = lastDelivered === undefined ? last + 1 : lastDelivered.main;
   watch.nextSub = lastDelivered === undefined ? 0 : lastDelivered.sub + 1;

@@ -152,8 +152,8 @@ export function lagOf(watch: Watch | undefined, revision: number): number {
 }
 
 /** Returns whether a stream accepts more events. A full stream stays blocked until it drains. */
-export function canDeliver(stream: StreamState): boolean {
-  if (!stream.isBlocked) stream.isBlocked = stream.sink.isFull();
+export function canDeliver(stream: StreamState, sizeBytes: number = 0): boolean {
+  if (!stream.isBlocked) stream.isBlocked = stream.sink.isFull(sizeBytes);
   return !stream.isBlocked;
 }
 

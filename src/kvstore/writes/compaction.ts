@@ -64,6 +64,12 @@ export function sweptRevision(state: Sweep): number {
   return state.sweptSub === SUB_MAX ? state.sweptMain : state.sweptMain - 1;
 }
 
+/** Returns whether the sweep has reached a held revision (revision-holds.ts), and must wait. */
+export function isSweepHeld(state: StoreState): boolean {
+  const { oldest } = state.holds;
+  return oldest < state.compactRevision && sweptRevision(state) >= oldest;
+}
+
 /** Marks the sweep as awaited up to the current compact revision, so that it is not paced. */
 export function awaitSweep(state: StoreState): void {
   state.awaitedCompaction = state.compactRevision;
@@ -94,10 +100,12 @@ export type Swept = {
 
 /**
  * Visits up to COMPACT_STEP_REVISIONS_MAX revisions and removes those that they supersede.
- * @param to the step's exclusive upper bound: a key within sweepBounds
+ * @param stepEnd the step's exclusive upper bound: a key within sweepBounds
  */
-export function compactStep(state: StoreState, to: Buffer): Swept {
-  const { map } = state;
+export function compactStep(state: StoreState, stepEnd: Buffer): Swept {
+  const { map, holds } = state;
+  const to =
+    holds.oldest < readCounter(stepEnd, 0) ? encodeRevisionKey(holds.oldest + 1, 0) : stepEnd;
   const bounds = { ...sweepBounds(state), to, lends: true };
   const visited: [key: Buffer, record: Buffer][] = [];
   let sizeBytes = 0;

@@ -82,7 +82,7 @@ export function withinQuotaStep<Found extends readonly [key: Buffer, record: Buf
 export function countStep(state: StoreState, id: number): boolean {
   const quota = state.quotaTable.quotas.find((each) => each.id === id);
   if (quota?.uncounted === undefined) return true;
-  const budget = { state: () => state, visitsLeft: state.limits.readVisitsMax };
+  const budget = { state: () => state, visitsLeft: state.limits.readVisitsMax, heldBytes: 0 };
   const bounds = { ...boundsOfPrefix(quota.levels.prefix), from: quota.uncounted };
   quota.uncounted = scanSome(budget, Table.Keys, bounds, (_key, record) => {
     const sizeBytes = pairBytes(state, record);

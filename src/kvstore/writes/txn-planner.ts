@@ -48,6 +48,6 @@ export class TxnPlanner {
 
 function beginPlan(state: StoreState, request: TxnRequest): Steps<TxnPlan> {
   const scratch = scratchState(state);
-  const budget = { state: () => scratch, visitsLeft: state.limits.readVisitsMax };
+  const budget = { state: () => scratch, visitsLeft: state.limits.readVisitsMax, heldBytes: 0 };
   return planTxn(budget, request, state.quotaTable);
 }

@@ -230,5 +230,7 @@ function takeTombstone(state: StoreState, key: Buffer): Buffer | undefined {
   if (record === undefined) return undefined;
   state.map.delete(Table.Tombstones, key);
   state.tombstoneCount -= 1;
-  return headMain(record) < state.compactRevision ? undefined : record;
+  if (headMain(record) >= state.compactRevision) return record;
+  state.holds.keepTombstone(key, record, state.compactRevision);
+  return undefined;
 }

@@ -41,13 +41,13 @@ export function hasRootRole({ store: { auth } }: MemberLoop, user: string): bool
 }
 
 /**
- * Returns whether a gateway's read is a later page of a RangeStream, which its limits have admitted
+ * Returns whether a gateway's read is a later page of a response, which its limits have admitted
  * as one request. An etcd client cannot set these fields.
  */
 function continuesStream(request: OwnRequest): boolean {
   if (request.type !== FrameType.Range) return false;
-  const { pageBytes, uncounted, revision } = request.body;
-  return pageBytes > 0 && uncounted && revision > 0;
+  const { pageBytes, uncounted, revision, hold } = request.body;
+  return hold !== undefined || (pageBytes > 0 && uncounted && revision > 0);
 }
 
 /** The gate of one connection. */

@@ -201,6 +201,10 @@ export class ClientResponder implements Responder {
     return this.connection.queuedBytes >= CLIENT_QUEUED_BYTES_PAUSE;
   }
 
+  /** A gateway reads at once, and makes its own clients wait. */
+  readonly hasRoom = (sizeBytes: number): boolean =>
+    this.isGateway || this.#parts.clients.unread.hasRoom(this.connection, sizeBytes);
+
   /** Sends a response. Safe to call after the connection has closed. */
   respond(id: number, reply: Reply): void {
     if (reply.type === FrameType.LeaseList && reply.body.isPartial) {
@@ -231,9 +235,10 @@ export class ClientResponder implements Responder {
   #writeLarge(id: number, reply: Reply): void {
     const large = new LargeReply(this.connection, id, reply, () => this.isGone(id));
     const step = (): boolean => {
-      const isDone = large.step();
-      if (isDone) this.accounting.chargeResponse(id, large.sizeBytes);
-      return isDone;
+      if (!large.step()) return false;
+      this.accounting.chargeResponse(id, large.sizeBytes);
+      if (!this.isGateway) this.#parts.clients.unread.track(this.connection);
+      return true;
     };
     if (!isWriteType(reply.type)) return this.#parts.readServer.addSteps(this, id, step);
     // A write cannot be held back like a read. Its reply must not wait for the client or for reads,

@@ -2,6 +2,7 @@
 
 import { type KeySpan, WATCH_QUEUED_BYTES_MAX, type WatchSink } from '../../../include/kvstore.ts';
 import { type ErrorCode, FrameType, type Requests, supports } from '../../../include/rpc.ts';
+import type { Clock, Timer } from '../../base/clock.ts';
 import { writeV2WaitResult } from '../../rpc/codecs/v2.ts';
 import {
   sendWatchBatch,
@@ -17,6 +18,9 @@ import type { ClientResponder } from './client-responder.ts';
 import { ClientV2Waits, type V2WaitSink } from './v2-waits.ts';
 import { ClientWatches } from './watches.ts';
 
+/** Milliseconds between checks whether other clients have freed memory. */
+const ROOM_POLL_MS = 50;
+
 /** A request that opens a watch or a v2 wait. The two share one space of ids. */
 export type OpenRequest = Requests[typeof FrameType.WatchCreate | typeof FrameType.V2Wait];
 
@@ -26,7 +30,10 @@ export class ClientStreams {
   readonly v2Waits: ClientV2Waits;
   readonly #client: ClientResponder;
   readonly #load: Clients['load'];
+  readonly #clock: Clock;
   #arePaused = false;
+  /** Runs while the streams wait for other clients to free memory. */
+  #poll: Timer | undefined;
 
   constructor(
     member: MemberLoop,
@@ -36,6 +43,7 @@ export class ClientStreams {
   ) {
     this.#client = client;
     this.#load = load;
+    this.#clock = member.options.clock;
     this.watches = new ClientWatches(
       member,
       notifier,
@@ -70,19 +78,27 @@ export class ClientStreams {
   drained(): void {
     const werePaused = this.#arePaused;
     this.#arePaused = false;
+    this.#poll?.cancel();
     if (werePaused) this.watches.drained();
     this.v2Waits.drained();
   }
 
   /** Ends all streams after the client has disconnected. */
   close(): void {
+    this.#poll?.cancel();
     this.watches.close();
     this.v2Waits.close();
   }
 
-  readonly #isFull = (): boolean => {
-    if (this.#client.connection.queuedBytes < WATCH_QUEUED_BYTES_MAX) return false;
+  readonly #isFull = (sizeBytes: number = 0): boolean => {
+    const { connection, hasRoom } = this.#client;
+    if (connection.queuedBytes < WATCH_QUEUED_BYTES_MAX && hasRoom(sizeBytes)) return false;
     this.#arePaused = true;
+    if (connection.queuedBytes > 0) return true;
+    this.#poll?.cancel();
+    this.#poll = this.#clock.every(ROOM_POLL_MS, () => {
+      if (hasRoom(sizeBytes)) this.drained();
+    });
     return true;
   };
 

@@ -133,7 +133,7 @@ export class ClientWatches {
     this.#authStatus = store.auth.status();
     const sink = this.#sink;
     return store.watches.open({
-      isFull: () => sink.isFull(),
+      isFull: (sizeBytes) => sink.isFull(sizeBytes),
       events: (watchId, batch) => {
         if (this.#mayDeliver(watchId)) sink.events(watchId, batch);
       },

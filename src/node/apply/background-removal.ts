@@ -77,6 +77,7 @@ export class BackgroundRemoval {
   #hasWork(): boolean {
     const { store, clock } = this.#options;
     if (store.deletions.count() > 0) return true;
+    if (store.isSweepHeld()) return false;
     if (this.#isReadingAhead || store.compactedPhysically() >= store.compactRevision())
       return false;
     return store.isCompactionAwaited() || this.#pacer.isDue(clock.nowMs());

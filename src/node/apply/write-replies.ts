@@ -184,8 +184,7 @@ export class WriteReplies {
   }
 
   #respondToCompactions(): void {
-    const { store } = this.#options;
-    const removed = store.compactedPhysically();
+    const removed = this.#removedRevision();
     const done = this.#compactions.filter((waiting) => waiting.revision <= removed);
     this.#compactions = this.#compactions.filter((waiting) => waiting.revision > removed);
     for (const { proposal, result } of done) {
@@ -195,7 +194,13 @@ export class WriteReplies {
   }
 
   #awaitsRemoval({ physical, revision }: CompactRequest): boolean {
-    return physical && this.#options.store.compactedPhysically() < revision;
+    return physical && this.#removedRevision() < revision;
+  }
+
+  /** A physical compaction does not wait for a client that is still reading an older revision. */
+  #removedRevision(): number {
+    const { store } = this.#options;
+    return store.isSweepHeld() ? store.compactRevision() : store.compactedPhysically();
   }
 
   #respond(proposal: Proposal, result: WriteResult): void {

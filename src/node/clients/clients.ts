@@ -1,6 +1,8 @@
 /** What a member knows of the clients that are connected to it, and how it restricts them. */
 
+import type { MemoryBudget } from '../../../include/memory.ts';
 import type { Clock } from '../../base/clock.ts';
+import { UnreadReplies } from '../../rpc/connections/unread-replies.ts';
 import { Blocks } from './blocks.ts';
 import type { TrackedConnection } from './caller.ts';
 import { DelayedRequests } from './delayed-requests.ts';
@@ -25,12 +27,14 @@ export class Clients {
   readonly load: LoadMeter;
   readonly limits: RateLimits;
   readonly delayed: DelayedRequests;
+  readonly unread: UnreadReplies;
   /** Requests rejected because their client was blocked. */
   blockedCount = 0;
   readonly #clock: Clock;
   #serial = 0;
 
-  constructor(options: RateLimitsOptions) {
+  constructor(options: RateLimitsOptions, memory: MemoryBudget) {
+    this.unread = new UnreadReplies(memory.clientsQueuedBytesMax);
     this.#clock = options.clock;
     this.load = new LoadMeter(options.clock.nowMs());
     this.delayed = new DelayedRequests(options.clock);

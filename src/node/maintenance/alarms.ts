@@ -31,7 +31,14 @@ export type AlarmsOptions = {
   readonly raft: core.Raft;
   readonly store: Pick<
     Store,
-    'alarms' | 'size' | 'corruption' | 'isHalted' | 'applied' | 'durableApplied' | 'unflushedBytes'
+    | 'alarms'
+    | 'size'
+    | 'corruption'
+    | 'isHalted'
+    | 'applied'
+    | 'durableApplied'
+    | 'expireHolds'
+    | 'unflushedBytes'
   >;
   readonly clock: Pick<Clock, 'nowMs'>;
   readonly log: Log;
@@ -89,6 +96,7 @@ export class Alarms {
 
   #measure(nowMs: number): void {
     const { store, raft, quotaBytes } = this.#options;
+    store.expireHolds(nowMs, quotaBytes);
     const { index } = store.applied();
     const isSettled = store.durableApplied() === index && store.unflushedBytes() === 0;
     // An idle store does not grow, and LMDB's statistics cost more than all the other checks that

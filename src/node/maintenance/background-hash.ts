@@ -13,10 +13,13 @@ import type { Throttle } from './throttle.ts';
 /** Milliseconds of pause per millisecond of work. All members hash at the same time. */
 const PAUSE_FACTOR = 9;
 
+/** Milliseconds between steps while the hash waits for a sweep that waits for a client. */
+const HELD_STEP_MS = 100;
+
 /** What a BackgroundHash needs from its member. */
 export type BackgroundHashOptions = {
-  readonly store: Pick<Store, 'beginHash' | 'compactRevision'>;
-  readonly clock: Pick<Clock, 'nowMs' | 'soon'>;
+  readonly store: Pick<Store, 'beginHash' | 'compactRevision' | 'isSweepHeld'>;
+  readonly clock: Pick<Clock, 'nowMs' | 'soon' | 'after'>;
   readonly throttle: Pick<Throttle, 'after'>;
   /** Returns whether the store may be used now. */
   readonly isOpen: () => boolean;
@@ -69,7 +72,9 @@ export class BackgroundHash {
   #schedule(run: Run, stepMs: number): void {
     const { store, clock, throttle, isUrgent } = this.#options;
     const step = (): void => this.#step(run);
-    if (run.isRetry || store.compactRevision() !== run.compactRevision || isUrgent()) {
+    if (store.isSweepHeld()) {
+      clock.after(HELD_STEP_MS, step);
+    } else if (run.isRetry || store.compactRevision() !== run.compactRevision || isUrgent()) {
       clock.soon(step);
     } else {
       throttle.after(PAUSE_FACTOR * stepMs, step);

@@ -169,7 +169,7 @@ export class Defragmenter {
     const { store, clock, schedulePump } = this.#options;
     this.#checkOpen();
     const revision = store.compactRevision();
-    while (store.compactedPhysically() < revision) {
+    while (store.compactedPhysically() < revision && !store.isSweepHeld()) {
       store.hurryCompaction();
       schedulePump();
       const slept = new Promise<void>((resolve) => void clock.after(COMPACTION_POLL_MS, resolve));

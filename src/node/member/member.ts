@@ -104,13 +104,16 @@ export class Member implements MemberLoop {
     this.store = store;
     this.metrics = metrics;
     this.latency = new RequestLatency({ clock, metrics, log, slowRequestMs });
-    this.clients = new Clients({
-      clock,
-      log,
-      store,
-      limits: options.limits,
-      isStoreOpen: this.isStoreOpen,
-    });
+    this.clients = new Clients(
+      {
+        clock,
+        log,
+        store,
+        limits: options.limits,
+        isStoreOpen: this.isStoreOpen,
+      },
+      memoryBudget(options.limits),
+    );
     this.#durable = new DurableWrites(transport.send);
     this.reads = new ReadIndexQueue(clock);
     const writes = createWritePath(
@@ -378,7 +381,8 @@ export class Member implements MemberLoop {
     // The entries grant and revoke leases, whose deadlines are kept only while leading.
     background.expiry.followTerm();
     const proposalCount = writes.proposals.count;
-    unlessCorrupt(() => applying.applier.run(), undefined);
+    if (!applying.watchNotifier.isOverloaded)
+      unlessCorrupt(() => applying.applier.run(), undefined);
     // Finished writes leave room in the pipeline for those that wait.
     if (writes.queue.count > 0 && writes.proposals.count < proposalCount) this.schedulePump();
     const { index } = this.store.applied();

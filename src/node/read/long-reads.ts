@@ -5,9 +5,10 @@
  * A cancelled read ends. A read whose client has too much unread output neither starts nor
  * continues until the client has caught up.
  *
- * A step buffers one or two megabytes. `bufferedBytesMax` bounds the bytes buffered for all reads
- * except the oldest runnable one; above that limit only that read continues. Follow-up work on a
- * result (writing a large reply) takes the read's queue position, so results do not pile up.
+ * `bufferedBytesMax` bounds the partial results of all reads except the largest runnable one; above
+ * that limit only that read continues. A hash or a count buffers nothing, so no read waits for its
+ * end. Follow-up work on a result (writing a large reply) takes the read's queue position, so results
+ * do not pile up.
  */
 
 import type { LongRead } from '../../../include/kvstore.ts';
@@ -15,9 +16,6 @@ import { READS_BUFFERED_BYTES_MAX } from '../../../include/memory.ts';
 import { LONG_READS_MAX } from '../../../include/node.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
 import type { FlowControl } from '../respond/responder.ts';
-
-/** Approximate maximum of bytes that one step buffers. */
-const STEP_BYTES = 2 * 1024 * 1024;
 
 /** No read is runnable. */
 const NONE = -1;
@@ -28,7 +26,7 @@ type Waiting = {
   readonly id: number;
   /** Does one step, or ends the read if it was cancelled. Returns whether it has ended. */
   readonly step: () => boolean;
-  steps: number;
+  readonly heldBytes: () => number;
 };
 
 /** A member's reads that take several event-loop iterations. */
@@ -39,11 +37,10 @@ export class LongReads {
   /** The read whose step is running. */
   #current: Waiting | undefined;
 
-  /** Total steps that the younger reads may take before they must wait for the oldest. */
-  readonly #youngStepsMax: number;
+  readonly #bufferedBytesMax: number;
 
   constructor(bufferedBytesMax: number = READS_BUFFERED_BYTES_MAX) {
-    this.#youngStepsMax = bufferedBytesMax / STEP_BYTES;
+    this.#bufferedBytesMax = bufferedBytesMax;
   }
 
   /** The number of reads in progress. */
@@ -74,9 +71,7 @@ export class LongReads {
     begin: () => T | ErrorCode | LongRead<T>,
     onEnd: (result: T | ErrorCode) => void,
   ): void {
-    let steps = 0;
-    for (const each of this.#waiting) steps += each.steps;
-    if (steps < this.#youngStepsMax) this.add(flow, id, begin, onEnd);
+    if (this.#heldBytes() < this.#bufferedBytesMax) this.add(flow, id, begin, onEnd);
     else this.#wait(flow, id, begin, onEnd);
   }
 
@@ -103,7 +98,7 @@ export class LongReads {
       if (result !== undefined) onEnd(result);
       return result !== undefined;
     };
-    this.#waiting.push({ flow, id, step, steps: begun === undefined ? 0 : 1 });
+    this.#waiting.push({ flow, id, step, heldBytes: () => reading?.heldBytes() ?? 0 });
   }
 
   /**
@@ -111,9 +106,10 @@ export class LongReads {
    * cancellation. If a read's step calls this, the work takes that read's queue position.
    */
   addSteps(flow: FlowControl, id: number, step: () => boolean): void {
-    const steps = this.#current?.steps ?? 0;
+    // The result and its encoding are both in memory.
+    const heldBytes = 2 * (this.#current?.heldBytes() ?? 0);
     const slot = this.#current === undefined ? NONE : this.#waiting.indexOf(this.#current);
-    const added = { flow, id, step, steps };
+    const added = { flow, id, step, heldBytes: () => heldBytes };
     if (slot === NONE) this.#waiting.push(added);
     else this.#waiting.splice(slot + 1, 0, added);
   }
@@ -124,7 +120,6 @@ export class LongReads {
     const slot = this.#pick();
     const waiting = this.#waiting[slot];
     if (waiting === undefined) return false;
-    waiting.steps += 1;
     this.#current = waiting;
     const hasEnded = waiting.step();
     this.#current = undefined;
@@ -138,17 +133,36 @@ export class LongReads {
   #pick(): number {
     const gone = this.#waiting.findIndex(({ flow, id }) => flow.isGone(id));
     if (gone !== NONE) return gone;
+    const largest = this.#largestIfFull();
+    if (largest !== NONE) return largest;
     const oldest = this.#nextReady(0, this.#waiting.length);
     this.#isOldestNext = !this.#isOldestNext;
     if (this.#isOldestNext || oldest === NONE) return oldest;
-    let youngSteps = -this.#waiting[oldest]!.steps;
-    for (const { steps } of this.#waiting) youngSteps += steps;
-    if (youngSteps >= this.#youngStepsMax) return oldest;
     // Round-robin over the younger reads, starting after the previous one.
     const afterPrevious = Math.max(oldest, Math.min(this.#youngSlot, this.#waiting.length - 1)) + 1;
     const young = this.#nextReady(afterPrevious, this.#waiting.length);
     this.#youngSlot = young === NONE ? this.#nextReady(oldest + 1, afterPrevious) : young;
     return this.#youngSlot === NONE ? oldest : this.#youngSlot;
+  }
+
+  #heldBytes(): number {
+    let sumBytes = 0;
+    for (const { heldBytes } of this.#waiting) sumBytes += heldBytes();
+    return sumBytes;
+  }
+
+  /** Returns the runnable read that buffers the most if the others are at the limit, or NONE. */
+  #largestIfFull(): number {
+    const excessBytes = this.#heldBytes() - this.#bufferedBytesMax;
+    if (excessBytes < 0) return NONE;
+    let largest = NONE;
+    let mostBytes = 0;
+    for (const [slot, { flow, heldBytes }] of this.#waiting.entries()) {
+      if (heldBytes() <= mostBytes || flow.isFull()) continue;
+      largest = slot;
+      mostBytes = heldBytes();
+    }
+    return excessBytes >= mostBytes ? largest : NONE;
   }
 
   /** Returns the first runnable slot in [start, end), or NONE. */

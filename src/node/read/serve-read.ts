@@ -18,7 +18,7 @@ import {
   type V2ReadRequest,
   type V2Response,
 } from '../../../include/kvstore.ts';
-import type { MemoryBudget } from '../../../include/memory.ts';
+import { type MemoryBudget, SMALL_MESSAGE_BYTES } from '../../../include/memory.ts';
 import { RANGE_BYTES_MAX } from '../../../include/node.ts';
 import {
   ErrorCode,
@@ -36,6 +36,7 @@ import { checkV2Path, filteredParts } from '../../kvstore/auth/check-access.ts';
 import { guardRead } from '../../kvstore/halt-on-corruption.ts';
 import { hasKeyRange, isSingleKey } from '../../kvstore/reads/key-range.ts';
 import type { Store } from '../../kvstore/store.ts';
+import { listBytes } from '../../rpc/codecs/reply-parts.ts';
 import type { Lessor } from '../leases/lessor.ts';
 import type { PendingLeaseChanges } from '../leases/pending-lease-changes.ts';
 import type { V2Clock } from '../leases/v2-clock.ts';
@@ -190,7 +191,7 @@ function withReauthorization<T extends object>(
   return () => {
     const begun = reauthorize() || begin();
     if (typeof begun === 'number' || !('step' in begun)) return begun;
-    return { step: () => reauthorize() || begun.step() };
+    return { ...begun, step: () => reauthorize() || begun.step() };
   };
 }
 
@@ -228,7 +229,7 @@ function readRange(
     const { kvs, more, count } = result;
     const asMessages = body.asMessages === true;
     const reply = { clusterId, nodeId, revision, term, kvs, more, count, asMessages };
-    responder.respond(id, { type: FrameType.Range, body: reply });
+    if (!respondIfRoom(member, read, round, { type: FrameType.Range, body: reply })) return;
     member.onResponded(read, round, false);
   };
   if (isSingleKey(body)) longReads.add(responder, id, begin, onEnd);
@@ -252,12 +253,30 @@ function readTxn(
   const onEnd = (result: TxnResult | ErrorCode): void => {
     if (typeof result === 'number') return rejectRead(member, read, round, result);
     const reply = { ...member.header(result.revision), ...result };
-    responder.respond(id, { type: FrameType.Txn, body: reply });
+    if (!respondIfRoom(member, read, round, { type: FrameType.Txn, body: reply })) return;
     member.onTxn(body, result);
     member.onResponded(read, round, false);
   };
   if (hasKeyRange(body)) longReads.addLong(responder, id, begin, onEnd);
   else longReads.add(responder, id, begin, onEnd);
+}
+
+/** Sends a read's reply and returns true, or else serves the read again once its reply fits. */
+function respondIfRoom(
+  member: ReadContext,
+  read: Read,
+  round: Round | undefined,
+  reply: Reply,
+): boolean {
+  const { responder, id } = read;
+  const { hasRoom } = responder;
+  const sizeBytes = listBytes(reply);
+  if (hasRoom === undefined || sizeBytes <= SMALL_MESSAGE_BYTES || hasRoom(sizeBytes)) {
+    responder.respond(id, reply);
+    return true;
+  }
+  serveLater(member, read, round, () => !hasRoom(sizeBytes));
+  return false;
 }
 
 /** Rejects a read that may have taken several steps. */
@@ -336,18 +355,25 @@ function serveUsage(
 
 /** Queues a v2 read until the directory that is being removed is gone. */
 function serveAfterRemoval(member: ReadContext, read: Read, round: Round | undefined): void {
-  const { store, longReads } = member;
+  const { store } = member;
+  if (store.isHalted()) return read.responder.reject(read.id, ErrorCode.DataLoss, undefined);
+  serveLater(member, read, round, () => store.v2.isRemoving() && !store.isHalted());
+}
+
+/** Serves a read from its start, once it no longer has to wait. */
+function serveLater(
+  member: ReadContext,
+  read: Read,
+  round: Round | undefined,
+  mustWait: () => boolean,
+): void {
   const { responder, id } = read;
-  if (store.isHalted()) return responder.reject(id, ErrorCode.DataLoss, undefined);
-  const flow: FlowControl = {
-    isGone: (readId) => responder.isGone(readId),
-    isFull: () => store.v2.isRemoving() && !store.isHalted(),
-  };
+  const flow: FlowControl = { isGone: (readId) => responder.isGone(readId), isFull: mustWait };
   const onEnd = (result: Read | ErrorCode): void => {
     if (typeof result === 'number') responder.reject(id, result, undefined);
     else serveRead(member, result, round);
   };
-  longReads.add(flow, id, () => read, onEnd);
+  member.longReads.add(flow, id, () => read, onEnd);
 }
 
 function serveV2(
@@ -372,7 +398,7 @@ function serveV2(
     if (denial !== 0) return rejectRead(member, read, round, denial);
     const { clusterId, nodeId, revision, term } = header(store.revision());
     const body = { clusterId, nodeId, revision, term, index, logIndex, refusal, events };
-    responder.respond(id, { type: FrameType.V2Read, body });
+    if (!respondIfRoom(member, read, round, { type: FrameType.V2Read, body })) return;
     member.onResponded(read, round, false);
   });
 }

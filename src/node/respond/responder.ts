@@ -22,6 +22,8 @@ export type Responder = FlowControl & {
   readonly connection?: object | undefined;
   /** Names the client of a request, if it is connected to this member. */
   readonly accounting?: { readonly callerOf: (id: number) => Caller | undefined } | undefined;
+  /** Returns whether the member has memory for a response of this size. Absent if it always has. */
+  readonly hasRoom?: ((sizeBytes: number) => boolean) | undefined;
   /** Sends the response to a successful request. */
   readonly respond: (id: number, reply: Reply) => void;
   /** Sends an error. `code` shows whether the request failed or its outcome is unknown. */
@@ -56,6 +58,7 @@ export function withFixedPrincipal(
     from: caller.from,
     connection: responder.connection,
     accounting: responder.accounting,
+    hasRoom: responder.hasRoom,
     isGone: (id) => responder.isGone(id),
     isFull: () => responder.isFull(),
     respond: (id, reply) => responder.respond(id, reply),

@@ -16,6 +16,8 @@ const REAUTHORIZATIONS_MAX = 1_000;
 
 /** Notifies the watches of one member. */
 export class WatchNotifier {
+  /** Whether apply must wait, or it would outrun the synced watches. etcd notifies within apply. */
+  isOverloaded = false;
   readonly #store: Pick<Store, 'watches' | 'auth'>;
   readonly #health: { readonly isCorrupt: boolean };
   readonly #reauthorizers: Set<Reauthorizer> = new Set();
@@ -42,10 +44,13 @@ export class WatchNotifier {
   /** Notifies the watches, or cancels them on corruption. Returns whether work remains. */
   notify(): boolean {
     const { watches } = this.#store;
+    this.isOverloaded = false;
     if (this.#health.isCorrupt) return watches.endAll(ErrorCode.CorruptCluster);
     const deliver = (): boolean => {
       watches.notify();
-      return watches.catchUp();
+      const hasMore = watches.catchUp();
+      this.isOverloaded = watches.isOverloaded();
+      return hasMore;
     };
     return unlessCorrupt(deliver, true);
   }

@@ -9,6 +9,7 @@ import type {
   KeyValue,
   PutRequest,
   PutResult,
+  RangeHold,
   RangeRequest,
   RangeResult,
   SortOrder,
@@ -35,6 +36,8 @@ const RANGE_PAGE = 16;
 const RANGE_UNCOUNTED = 32;
 /** Valid only in a standalone RANGE: older members do not support it inside a transaction. */
 const RANGE_AS_MESSAGES = 64;
+/** The hold follows. Valid only in a standalone RANGE. */
+const RANGE_HOLD = 128;
 const RANGE_BITS = 63;
 
 /** Result flags: whether more keys remain, and whether the pairs are encoded as protobuf. */
@@ -95,7 +98,8 @@ export function putRangeRequest(writer: FrameWriter, range: RangeRequest): void 
     (hasBounds ? RANGE_BOUNDS : 0) |
     (range.pageBytes > 0 ? RANGE_PAGE : 0) |
     (range.uncounted ? RANGE_UNCOUNTED : 0) |
-    (range.asMessages === true ? RANGE_AS_MESSAGES : 0);
+    (range.asMessages === true ? RANGE_AS_MESSAGES : 0) |
+    (range.hold === undefined ? 0 : RANGE_HOLD);
   writer.u8(bits);
   writer.u8(range.sortOrder);
   writer.u8(range.sortTarget);
@@ -108,13 +112,18 @@ export function putRangeRequest(writer: FrameWriter, range: RangeRequest): void 
     writer.i64(range.maxCreateRevision);
   }
   if (range.pageBytes > 0) writer.u64(range.pageBytes);
+  if (range.hold !== undefined) {
+    writer.u64(range.hold.id);
+    writer.u64(range.hold.skipCount);
+    writer.flag(range.hold.isReleased);
+  }
   writer.sized(range.key);
   writer.bytes(range.rangeEnd);
 }
 
 /** Reads the body of a standalone RANGE request. @throws KvorumError FrameMalformed */
 export function readStandaloneRange(body: BodyReader): RangeRequest {
-  return readRangeRequest(body, RANGE_BITS | RANGE_AS_MESSAGES);
+  return readRangeRequest(body, RANGE_BITS | RANGE_AS_MESSAGES | RANGE_HOLD);
 }
 
 /** Reads the body of a RANGE to its end. @throws KvorumError FrameMalformed */
@@ -130,6 +139,7 @@ export function readRangeRequest(body: BodyReader, knownBits = RANGE_BITS): Rang
   const minCreateRevision = hasBounds ? body.i64('min create revision') : 0;
   const maxCreateRevision = hasBounds ? body.i64('max create revision') : 0;
   const pageBytes = (bits & RANGE_PAGE) !== 0 ? body.u64('page bytes') : 0;
+  const hold = (bits & RANGE_HOLD) !== 0 ? readHold(body) : undefined;
   const key = body.sized('key');
   const rangeEnd = body.rest();
   const range = {
@@ -149,7 +159,12 @@ export function readRangeRequest(body: BodyReader, knownBits = RANGE_BITS): Rang
     pageBytes,
     uncounted: (bits & RANGE_UNCOUNTED) !== 0,
   };
-  return (bits & RANGE_AS_MESSAGES) === 0 ? range : { ...range, asMessages: true };
+  const held = hold === undefined ? range : { ...range, hold };
+  return (bits & RANGE_AS_MESSAGES) === 0 ? held : { ...held, asMessages: true };
+}
+
+function readHold(body: BodyReader): RangeHold {
+  return { id: body.u64('hold'), skipCount: body.u64('skip'), isReleased: body.flag('release') };
 }
 
 /** Encodes the body of a DELETE_RANGE. */

@@ -37,6 +37,20 @@ export function exceeds({ type, body }: Reply, left: Allowance): boolean {
   }
 }
 
+/** The approximate bytes of a list item, apart from its key and value. */
+const ITEM_BYTES = 32;
+
+/** An allowance that no reply exceeds. */
+const PLENTY = 2 ** 30 - 1;
+
+/** Returns the approximate encoded size of the keys and values in a reply. */
+export function listBytes(reply: Reply): number {
+  if (reply.type === FrameType.Range && reply.body.messages) return reply.body.messages.length;
+  const left = { items: PLENTY, bytes: PLENTY };
+  exceeds(reply, left);
+  return PLENTY - left.bytes + (PLENTY - left.items) * ITEM_BYTES;
+}
+
 /** Encodes the body of a reply that `exceeds` accepted into the open frame. Yields per item. */
 export function* putReplyParts(writer: FrameWriter, { type, body }: Reply): Generator<void> {
   putHeader(writer, body);

@@ -321,7 +321,7 @@ export class Server {
     for (const connection of this.#connections) connection.tick();
     const { clientsQueuedBytesMax = CLIENTS_QUEUED_BYTES_MAX } = this.#options;
     for (;;) {
-      const slowest = findSlowest(this.#connections, clientsQueuedBytesMax);
+      const slowest = findSlowest(this.#connections, 2 * clientsQueuedBytesMax);
       if (slowest === undefined) return;
       const detail =
         `${slowest.queuedBytes} bytes of responses are unread and the node's send buffers are ` +

@@ -1,11 +1,12 @@
 import { once } from 'node:events';
 import { connect } from 'node:http2';
 import t from 'tap';
+import { STREAM_PAGE_BYTES } from '../../../include/gateway.ts';
 import { decode } from '../../../src/etcd/protobuf/decode.ts';
 import { encode } from '../../../src/etcd/protobuf/encode.ts';
 import { AuthService } from '../../../src/etcd/schema/auth.ts';
 import { KVService, RangeRequest, RangeStreamResponse } from '../../../src/etcd/schema/kv.ts';
-import { STREAM_PAGE_BYTES, STREAM_PAGE_PAIRS_MAX } from '../../../src/gateway/v3/range-stream.ts';
+import { STREAM_PAGE_PAIRS_MAX } from '../../../src/gateway/v3/range-stream.ts';
 import { digestOf } from '../../../src/node/identity/token-expiry.ts';
 import { envelope, GrpcClient, grpcHeaders } from '../../conformance/grpc-client.ts';
 import {

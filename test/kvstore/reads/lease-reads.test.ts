@@ -61,3 +61,25 @@ t.test("a list of a lease's keys follows what happens between its steps", async 
   entry(store, () => store.leaseRevoke({ id: 1n }));
   t.strictSame(finishRead(revoked), []);
 });
+
+t.test("a lease's keys are those of one revision, whatever is written meanwhile", async (t) => {
+  for (let seed = 1; seed <= 30; seed += 1) {
+    const random = createRandom(seed);
+    const store = await openWith([1n]);
+    for (let count = 10; count < 99; count += 2) applyPut(store, `a${count}`, '', 1n);
+    const states = [`${store.leaseKeys(1n)}`];
+    const reading = store.beginLeaseKeys(1n, 1e9, isReadable);
+    let keys = reading.step();
+    for (; keys === undefined; keys = reading.step()) {
+      for (let count = 0; count < 4; count += 1) {
+        const [choice, key] = [random.below(30), `a${10 + random.below(90)}`];
+        if (choice === 0) entry(store, () => store.compact({ revision: store.revision() }));
+        else if (choice < 8) entry(store, () => store.deleteRange(deleteOf(key)));
+        else applyPut(store, key, '', choice < 12 ? 0n : 1n);
+        while (store.compactStep());
+        states.push(`${store.leaseKeys(1n)}`);
+      }
+    }
+    t.ok(states.includes(`${keys}`), `seed ${seed}`);
+  }
+});

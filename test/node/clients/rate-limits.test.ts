@@ -4,10 +4,10 @@ import { once } from 'node:events';
 import { connect as connectHttp2 } from 'node:http2';
 import t from 'tap';
 import type { CoreClient } from '../../../include/client.ts';
+import { STREAM_PAGE_BYTES } from '../../../include/gateway.ts';
 import { LIMITS } from '../../../include/limits.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
 import { metricsText } from '../../../src/gateway/monitoring/metrics-text.ts';
-import { STREAM_PAGE_BYTES } from '../../../src/gateway/v3/range-stream.ts';
 import { addUser, clientOf, enableAuth, PASSWORD } from '../admit/auth-fixture.ts';
 import { http, startStage, untilReport } from './stage.ts';
 

@@ -7,13 +7,14 @@ import { NO_FLOW_CONTROL } from '../../../src/node/respond/responder.ts';
 import { addRead } from '../responders.ts';
 
 /** Creates a read that needs `steps` steps, and counts those taken. */
-function readOf(steps: number) {
+function readOf(steps: number, stepBytes = 2 * 1024 * 1024) {
   let taken = 0;
   return {
     step: () => {
       taken += 1;
       return taken === steps ? { steps } : undefined;
     },
+    heldBytes: () => taken * stepBytes,
     taken: () => taken,
   };
 }
@@ -64,7 +65,7 @@ t.test('a long read blocks no short one and gets every second step', async (t) =
   t.equal(long.taken(), 1_000);
 });
 
-t.test('buffering is bounded for all reads but the oldest, however many start', async (t) => {
+t.test('buffering is bounded for all reads but the largest, however many start', async (t) => {
   for (const [count, steps] of [
     [10, 500],
     [300, 70],
@@ -83,7 +84,7 @@ t.test('buffering is bounded for all reads but the oldest, however many start', 
     let most = 0;
     while (longReads.count > 0) {
       const left = reads.filter((_, number) => !ended.has(number));
-      const [, ...young] = left.map((read) => read.taken());
+      const [, ...young] = left.map((read) => read.taken()).sort((a, b) => b - a);
       most = Math.max(
         most,
         young.reduce((sum, steps) => sum + steps, 0),
@@ -91,8 +92,31 @@ t.test('buffering is bounded for all reads but the oldest, however many start', 
       longReads.step();
     }
     t.ok(most >= 63 && most <= 64, `${most} steps of ${count} reads`);
-    t.strictSame([...ended], [...reads.keys()]);
+    t.equal(ended.size, count);
+    t.ok(
+      [...ended].every((number, place) => place - number <= 64),
+      'only a read that has begun overtakes',
+    );
   }
+});
+
+t.test('no list waits for the end of a read that buffers nothing', async (t) => {
+  const longReads = new LongReads();
+  const ended = [];
+  for (const [name, read] of Object.entries({
+    hash: readOf(10_000, 0),
+    a: readOf(200),
+    b: readOf(200),
+  })) {
+    longReads.addLong(
+      NO_FLOW_CONTROL,
+      1,
+      () => read,
+      () => ended.push(name),
+    );
+  }
+  while (longReads.step());
+  t.equal(ended.at(-1), 'hash');
 });
 
 /** Creates a client that can disconnect or apply backpressure. */

@@ -5,7 +5,7 @@ import { LIMITS } from '../../../include/limits.ts';
 import { MEMORY_SHARE_BYTES_MIN, READS_BUFFERED_BYTES_MAX } from '../../../include/memory.ts';
 import { RANGE_BYTES_MAX } from '../../../include/node.ts';
 import { ErrorCode, FrameType } from '../../../include/rpc.ts';
-import { memoryBudget } from '../../../src/base/memory.ts';
+import { detectMemoryBytes, memoryBudget } from '../../../src/base/memory.ts';
 import { handleRead } from '../../../src/node/admit/handlers.ts';
 import { LongReads } from '../../../src/node/read/long-reads.ts';
 import type { ReadRequest } from '../../../src/node/read/read-index-queue.ts';
@@ -23,10 +23,9 @@ t.test('limits grow with memory, between a minimum and their constants', async (
   t.equal(responseBytes(65_536 * MIB), RANGE_BYTES_MAX);
 });
 
-t.test("the flag overrides the cgroup's limit, which overrides the machine's memory", async (t) => {
+t.test('the flag overrides the detected memory', async (t) => {
   const flag = (text: string) => tuningOf({ 'memory-limit-bytes': text }).limits;
-  t.intercept(process, 'constrainedMemory', { value: () => 300 * MIB });
-  t.equal(memoryBudget(LIMITS).memoryBytes, 300 * MIB);
+  t.equal(memoryBudget(LIMITS).memoryBytes, detectMemoryBytes());
   t.equal(memoryBudget(flag(String(900 * MIB))).memoryBytes, 900 * MIB);
   t.throws(() => flag('512'), /--memory-limit-bytes "512": expected/);
 });
@@ -35,11 +34,14 @@ t.test('with less memory, concurrent reads buffer less', async (t) => {
   const youngSteps = (gatheredBytesMax: number): number => {
     const longReads = new LongReads(gatheredBytesMax);
     let count = 0;
-    longReads.addSteps(NO_FLOW_CONTROL, 1, () => false);
-    longReads.addSteps(NO_FLOW_CONTROL, 2, () => {
-      count += 1;
-      return false;
-    });
+    const young = {
+      heldBytes: () => count * MIB,
+      step: () => {
+        count += 1;
+      },
+    };
+    longReads.add(NO_FLOW_CONTROL, 1, () => ({ heldBytes: () => 1_000 * MIB, step: () => {} }));
+    longReads.add(NO_FLOW_CONTROL, 2, () => young);
     for (let step = 0; step < 1_000; step += 1) longReads.step();
     return count;
   };

@@ -1,0 +1,113 @@
+/** Responses that are too large for the member's memory, or whose clients are slow. */
+
+import { isDeepStrictEqual } from 'node:util';
+import t from 'tap';
+import { PermissionType } from '../../../include/auth.ts';
+import { LIMITS } from '../../../include/limits.ts';
+import { MEMORY_BASE_BYTES } from '../../../include/memory.ts';
+import { toJson } from '../../../src/etcd/protobuf/json.ts';
+import { AuthService } from '../../../src/etcd/schema/auth.ts';
+import { KVService, RangeRequest, RequestOp, TxnRequest } from '../../../src/etcd/schema/kv.ts';
+import { rangeRequest, txnRequest } from '../../../src/gateway/v3/kv-requests.ts';
+import { rangeResponse, txnResponse } from '../../../src/gateway/v3/kv-responses.ts';
+import { PacedClient } from '../../conformance/paced-client.ts';
+import { clientOf } from '../../node/admit/auth-fixture.ts';
+import { until } from '../../wait.ts';
+import { startInProcess } from '../in-process.ts';
+
+const limits = { ...LIMITS, memoryBytes: MEMORY_BASE_BYTES };
+const COUNT = 60;
+const BIG = { ...RangeRequest.create(), key: Buffer.from('big/'), range_end: Buffer.from('big0') };
+
+/** Starts a member with the least memory, and 18 MB of values. */
+async function start(t) {
+  const secret = Buffer.alloc(32, 1);
+  const started = await startInProcess(t, { limits, secret, bcryptCost: 4 }, { limits, secret });
+  for (let slot = 0; slot < COUNT; slot += 1) {
+    await started.client.put(`big/${(slot * 7) % COUNT}`, Buffer.alloc(300_000, slot));
+  }
+  const grpc = new PacedClient(`127.0.0.1:${started.port}`);
+  t.teardown(() => grpc.close());
+  return { ...started, grpc, store: started.member.store };
+}
+
+t.test('a response in pages equals the whole one, in protobuf and in JSON', async (t) => {
+  const { grpc, port, store, client } = await start(t);
+  const check = async (method, request, whole, name) => {
+    const response = await grpc.call(method, request);
+    const expected = toJson(method.response, whole(response.header));
+    t.ok(toJson(method.response, response) === expected, name);
+    const post = { method: 'POST', body: toJson(method.request, request) };
+    const json = await fetch(`http://127.0.0.1:${port}${method.httpPaths[0]}`, post);
+    t.ok((await json.text()) === expected, `${name} as JSON`);
+  };
+  for (const options of [
+    { limit: COUNT },
+    { limit: 15 },
+    { limit: 16, sort_order: 2 },
+    { revision: 30, min_mod_revision: 10 },
+    { limit: COUNT - 2, sort_order: 2, sort_target: 3 },
+  ]) {
+    const range = { ...BIG, ...options };
+    const whole = (header) => rangeResponse(header, store.range(rangeRequest(range)));
+    await check(KVService.Range, range, whole, JSON.stringify(options));
+  }
+  const get = (more) => ({ ...RequestOp.create(), request_range: { ...BIG, ...more } });
+  const success = [get({ count_only: true }), get({ revision: 1 }), get({ limit: 1 }), get({})];
+  const txn = { ...TxnRequest.create(), success };
+  await check(
+    KVService.Txn,
+    txn,
+    (header) => txnResponse(header, store.readTxn(txnRequest(txn, 128))),
+    'txn',
+  );
+
+  const { kvs, more, count } = await client.range('big/', { prefix: true, limit: COUNT - 1 });
+  t.ok(isDeepStrictEqual(kvs, store.range(rangeRequest(BIG)).kvs.slice(0, -1)), 'native');
+  t.strictSame([more, count], [true, COUNT]);
+});
+
+t.test('a compaction frees the space once paused lists are read or cancelled', async (t) => {
+  const { grpc, store, client } = await start(t);
+  const [read, cancelled] = [grpc.start(KVService.Range, BIG), grpc.start(KVService.Range, BIG)];
+  await Promise.all([read.started, cancelled.started]);
+  const { revision } = await client.delete('big/', { prefix: true });
+  await client.compact(revision, { physical: true });
+  t.equal((await read.next()).kvs.length, COUNT);
+  t.ok(store.isSweepHeld());
+  cancelled.cancel();
+  await until(() => store.compactedPhysically() === revision);
+});
+
+t.test('a list whose hold has ended fails, and is never short', async (t) => {
+  const { grpc, port, store, client } = await start(t);
+  const call = grpc.start(KVService.Range, BIG);
+  const post = { method: 'POST', body: toJson(RangeRequest, BIG) };
+  const json = await fetch(`http://127.0.0.1:${port}/v3/kv/range`, post);
+  await call.started;
+  await client.compact((await client.put('k', '')).revision);
+  store.expireHolds(0, 0);
+  await t.rejects(call.next(), /status 14/);
+  await t.rejects(json.text());
+});
+
+t.test("a list needs its user's permission until its end", async (t) => {
+  const { grpc, client, endpoint, store } = await start(t);
+  for (const name of ['root', 'app']) {
+    await client.addUser(name, { password: name });
+    await client.addRole(name);
+    await client.grantRole(name, name);
+  }
+  await client.grantPermission('app', 'big/', { prefix: true, type: PermissionType.Read });
+  await client.enableAuth();
+  const { token } = await grpc.call(AuthService.Authenticate, { name: 'app', password: 'app' });
+  const [first, second] = [0, 1].map(() => grpc.start(KVService.Range, BIG, { token }));
+  await second.started;
+  t.equal((await first.next()).kvs.length, COUNT);
+  const root = clientOf(t, [endpoint], { user: 'root', password: 'root' });
+  await root.revokeRole('app', 'app');
+  await t.rejects(second.next(), /status 7/);
+  const { revision } = await root.put('k', '');
+  await root.compact(revision);
+  await until(() => store.compactedPhysically() === revision);
+});
