@@ -9,6 +9,7 @@
 #   make test-slow           run all slow suites; make test-NAME runs one of: integration,
 #                            cluster, exhaustive, mutations, system, etcd, kubernetes, browser,
 #                            docs, packaging, upgrade, lifecycle, backup, helm
+#   make test-part-gate      run the slow tests of one part of .ci/run
 #   make test-node-26        run the quick suite on Node.js 26; make smoke-node-N smoke-tests the
 #                            npm package on Node.js 20, 22, 24 or 26
 #   make cover               run the tests and report coverage per file
@@ -161,6 +162,9 @@ test-all: target/kvorum build/.libraries
 
 test-packaging test-helm test-kubernetes test-extended test-slow: test-%: target/kvorum build/.libraries
 	@TEST_BINARY='$(CURDIR)/$<' $(run_tests) $*
+
+test-part-%: target/kvorum build/.libraries
+	@TEST_BINARY='$(CURDIR)/$<' $(run_tests) part-$*
 
 test-node-%: $(deps) $(pages)
 	@bin=$$(node scripts/node-runtime.ts $*) && PATH="$$bin:$$PATH" $(run_tests) $(if $(T),'$(T)')

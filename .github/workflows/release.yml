@@ -7,6 +7,11 @@ on:
 permissions: {}
 
 jobs:
+  tests:
+    permissions:
+      contents: read
+    uses: ./.github/workflows/all-tests.yml
+
   # This job runs the dependencies' code, so it can neither sign nor publish.
   build:
     permissions:
@@ -38,7 +43,7 @@ jobs:
           if-no-files-found: error
 
   publish:
-    needs: build
+    needs: [tests, build]
     permissions:
       attestations: write
       contents: write

@@ -1,12 +1,12 @@
 /** The test runner hides no failure and no skip, and the quick suite needs no external tool. */
 
-import { existsSync, readdirSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { importsOf } from '../tidy/imports.ts';
 import { readSources } from '../tidy/source.ts';
 import { runFile } from './run-file.ts';
-import { EXTENDED, listTestFiles, QUICK, ROOT, SUITES, selectFiles } from './suites.ts';
+import { EXTENDED, listTestFiles, PARTS, QUICK, ROOT, SUITES, selectFiles } from './suites.ts';
 
 const HEAD = `
   import t from '${import.meta.resolve('tap')}';
@@ -87,6 +87,21 @@ t.test('the suites hold every test file once, and none is empty', async (t) => {
   t.strictSame(selectFiles([QUICK, 'slow', EXTENDED]).sort(), listTestFiles());
   t.throws(() => selectFiles(['test/nothing']), /no test matches/);
 });
+
+t.test(
+  'the parts of .ci/run hold every test file once, and the workflows run them all',
+  async (t) => {
+    const names = Object.keys(PARTS);
+    const selectors = [QUICK, ...names.map((name) => `part-${name}`)];
+    t.strictSame(selectors.flatMap((each) => selectFiles([each])).sort(), listTestFiles());
+    const read = (path) => readFileSync(join(ROOT, path), 'utf8');
+    t.match(read('.ci/run'), `all_parts=(${names.join(' ')})`);
+    t.match(read('.github/workflows/all-tests.yml'), `part: [${names.join(', ')}]`);
+    for (const name of ['nightly', 'release']) {
+      t.match(read(`.github/workflows/${name}.yml`), 'uses: ./.github/workflows/all-tests.yml');
+    }
+  },
+);
 
 t.test('the quick suite has tests of every module', async (t) => {
   const quick = selectFiles([QUICK]);

@@ -6,7 +6,7 @@ import { matchesGlob, resolve } from 'node:path';
 /** The suite of `make test`: every file that no slow suite claims. */
 export const QUICK = 'quick';
 
-/** The suite that only `make test-all` runs: `slow`, and therefore CI, leaves it out. */
+/** The longest tests. The selector `slow` leaves them out. */
 export const EXTENDED = 'extended';
 
 /**
@@ -47,6 +47,7 @@ const SLOW: Readonly<Record<string, readonly string[]>> = {
   etcd: [
     'conformance/*',
     'differential/**/*',
+    'workloads/*',
     'commands/{etcdctl/etcdctl,etcdctl/auth,keys/v2/etcdctl-v2}',
     'cluster/{discovery,etcd-discovery,leader-loss,tls-clients}',
   ],
@@ -63,7 +64,7 @@ const SLOW: Readonly<Record<string, readonly string[]>> = {
     'tls/{credentials,acceptor,handshake-pacer,names,trust-anchors}',
   ],
   cluster: ['cluster/*', 'client/recipes/failover', 'server/bootstrap/join'],
-  // Files that take more than about 4 s of CPU time, most of them to start many nodes or stores.
+  // Files that take more than about 3 s of CPU time, most of them to start many nodes or stores.
   integration: [
     'client/{edge-cases,failure-handling,operations/watch,values/live-view,values/update-table}',
     'client/recipes/{transact,work-queue}',
@@ -85,8 +86,36 @@ const SLOW: Readonly<Record<string, readonly string[]>> = {
     'node/{identity/jwt,membership/membership,peers/versions,member/serving,start/bump-revision}',
     'node/maintenance/{hash-check,member-alarms,repair}',
     'node/{member/stalls,standing/client-data,standing/standing}',
-    'server/{embedded,etcd-urls,threads/gateway-threads}',
+    'server/{embedded,etcd-urls,threads/gateway-threads,threads/v8-tuning}',
+    'backup/{model,target/s3-retries}',
+    'client/{recipes/barrier,recipes/lock,routing/pipelining}',
+    'commands/{backups/snapshot/etcd-file,coordination/service,first-use,line/typed-input,loads}',
+    'etcd/{bbolt/bbolt,protobuf/protobuf,store/export-import}',
+    'gateway/{audit,jwt,http/web-socket,http2/flood-guard,monitoring/{etcd-families,pages}}',
+    'gateway/{threads/threads,tracing/tracing,v2/response-cache,v3/{paged-response,range-stream}}',
+    'kvstore/{lmdb/{bulk-load,page-size,write-back,writer},reads/readable-parts}',
+    'kvstore/{v2/tree-{limits,twin},watch/{history,watch},writes/{lease,response-limits}}',
+    'node/{member/wal-reader,peers/locator,start/running-file,wal/log-suffix}',
+    '{operations-document,released/{stored-data,surface},sim/quick}',
   ],
+};
+
+/**
+ * The parts of `.ci/run`, as suites and paths. A file belongs to the first part that selects it, and
+ * the quick suite to none. The gate runs for every change. Each other part fits into an hour.
+ */
+export const PARTS: Readonly<Record<string, readonly string[]>> = {
+  gate: [
+    'integration',
+    'etcd',
+    'test/upgrade/previous-release.test.ts',
+    'test/released',
+    'test/reference-pages.test.ts',
+  ],
+  clusters: ['cluster', 'system', 'upgrade', 'lifecycle', 'backup', 'exhaustive', 'mutations'],
+  deployments: ['packaging', 'helm', 'kubernetes', 'browser', 'docs'],
+  workloads: ['test/workloads'],
+  [EXTENDED]: [EXTENDED],
 };
 
 /** The longest files of their suites. If one started late, the run would end with idle cores. */
@@ -162,7 +191,7 @@ export function nodeFlagsOf(path: string): readonly string[] {
 /**
  * Returns the files that the arguments select, each once.
  *
- * @param selectors each a suite's name, `slow` for CI's slow suites, a file, a folder or a glob
+ * @param selectors each a suite's name, `slow`, `part-NAME`, a file, a folder or a glob
  * @throws Error if a selector matches no test file
  */
 export function selectFiles(selectors: readonly string[]): string[] {
@@ -176,7 +205,13 @@ export function selectFiles(selectors: readonly string[]): string[] {
   return [...new Set(selected)];
 }
 
+function partOf(path: string): string | undefined {
+  if (suiteOf(path) === QUICK) return undefined;
+  return Object.keys(PARTS).find((name) => PARTS[name]!.some((each) => isSelected(path, each)));
+}
+
 function isSelected(path: string, selector: string): boolean {
+  if (selector.startsWith('part-')) return partOf(path) === selector.slice('part-'.length);
   if (selector === 'slow') return ![QUICK, EXTENDED].includes(suiteOf(path));
   if (SUITES.includes(selector)) return suiteOf(path) === selector;
   const pattern = selector.replace(/^\.\/|\/$/g, '');
