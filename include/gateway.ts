@@ -121,8 +121,8 @@ export const UNARY_CALLS_MAX = 16_384;
 export const STREAM_QUEUED_BYTES_MAX = 4 * 1024 * 1024;
 
 /**
- * Bytes above which a range in key order is read in pages, at the client's pace. That reads it twice.
- * Scales with memory (a quarter of a share).
+ * Bytes above which a range in key order is read in pages, at the client's pace. That reads it
+ * twice. Scales with memory (a quarter of a share).
  */
 export const WHOLE_RANGE_BYTES_MAX = 32 * 1024 * 1024;
 
@@ -133,8 +133,8 @@ export const STREAM_PAGE_BYTES = 1024 * 1024;
 export const PAGED_RESPONSE_BYTES = 128 * 1024;
 
 /**
- * Bytes of unread responses across a gateway's clients, excluding the largest backlog, at which large
- * reads and events wait. Scales with memory (two shares).
+ * Bytes of unread responses across a gateway's clients, excluding the largest backlog, at which
+ * large reads and events wait. Scales with memory (two shares).
  */
 export const UNREAD_BYTES_MAX = 256 * 1024 * 1024;
 

@@ -78,7 +78,7 @@ export type RangeRequest = {
   readonly uncounted: boolean;
   /** Return the pairs encoded as etcd protobuf messages, which a gateway forwards unchanged. */
   readonly asMessages?: boolean;
-  /** Makes the read one page of a larger response. Only a gateway sets it. */
+  /** Makes the read one page of a larger response. */
   readonly hold?: RangeHold;
 };
 
@@ -88,6 +88,8 @@ export type RangeHold = {
   readonly id: number;
   /** Pairs to omit at the start of a range that is not sorted by key. They count for `limit`. */
   readonly skipCount: number;
+  /** The page has been read before, so a gateway's client is not charged for it again. */
+  readonly isRepeated: boolean;
   /** End the hold instead. */
   readonly isReleased: boolean;
 };
@@ -96,12 +98,14 @@ export type RangeHold = {
 export const HOLDS_MAX = 8_192;
 
 /**
- * Bytes by which the store may grow while unfinished responses keep a compaction from freeing space,
- * or half of the remaining quota if that is less. Those responses then fail.
+ * Bytes by which the store may grow while unfinished responses keep a compaction from freeing
+ * space, or half of the remaining quota if that is less. Those responses then fail.
  */
 export const HOLD_GROWTH_BYTES_MAX = 256 * 1024 * 1024;
 
-/** Milliseconds for which a response that is not being read keeps a compaction from freeing space. */
+/**
+ * Milliseconds for which a response that is not being read keeps a compaction from freeing space.
+ */
 export const HOLD_IDLE_MS_MAX = 600_000;
 
 /**

@@ -375,9 +375,9 @@ export const DISK_STALL_MS_MIN = 1_500;
 export const TRIM_INTERVAL_MS = 1_000;
 
 /**
- * Maximum bytes of a response that is built whole: keys, values and 64 bytes per pair. A larger range
- * is read in pages, and other reads fail with ReplyTooLarge. A write with a larger response takes
- * effect, but returns AnswerForgotten. Scales with memory (MEMORY_SHARE_DIVISOR).
+ * Maximum bytes of a response that is built whole: keys, values and 64 bytes per pair. A larger
+ * range is read in pages, and other reads fail with ReplyTooLarge. A write with a larger response
+ * takes effect, but returns AnswerForgotten. Scales with memory (MEMORY_SHARE_DIVISOR).
  */
 export const RANGE_BYTES_MAX = 512 * 1024 * 1024;
 

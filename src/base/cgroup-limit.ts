@@ -1,7 +1,7 @@
 /**
  * Finds the memory limit at which the kernel would kill this process: the lowest hard limit of its
- * cgroup and that cgroup's ancestors. `process.constrainedMemory()` ignores the ancestors, and takes
- * a soft limit for a hard one.
+ * cgroup and that cgroup's ancestors. `process.constrainedMemory()` ignores the ancestors, and
+ * takes a soft limit for a hard one.
  */
 
 import { readFileSync } from 'node:fs';

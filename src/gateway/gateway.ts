@@ -88,12 +88,8 @@ export async function startGateway(options: GatewayOptions): Promise<Gateway> {
   const meters = new CallMeters(options.clock, counts);
   const traffic = new ClientTraffic(counts, options.connectionsMax);
   const outboxes = createOutboxes(node, traffic, place, log);
-  const methods = new Methods(
-    leaderMonitor,
-    meters,
-    tracer?.traceCall,
-    () => outboxes.shed() || node.scheduler.shed(),
-  );
+  const shed = (): boolean => outboxes.shed() || node.scheduler.shed();
+  const methods = new Methods(leaderMonitor, meters, tracer?.traceCall, shed);
   const passwords = new Passwords();
   const hash: HashPassword = (password) => passwords.hash(password, options.bcryptCost);
   const streams: WatchStreams = new Set();

@@ -143,33 +143,30 @@ t.test('range reads are cancelled when their call ends', async (t) => {
   });
 });
 
-t.test(
-  'ranges pause for a connection whose window is used up, and others are served',
-  async (t) => {
-    const started = await start(t);
-    const { port, toldBytes } = started;
-    const before = toldBytes();
-    const client = open(port, NARROW);
-    t.teardown(() => client.socket.destroy());
-    const streams = ask(client, WAITING);
-    const other = new GrpcClient(`127.0.0.1:${port}`);
-    t.teardown(() => other.close());
-    await until(() => toldBytes() - before >= ANSWER_BYTES);
-    await until(async () => (await underWay(started)) <= 0);
-    const { kvs } = await other.call(KVService.Range, keys);
-    t.equal(kvs.length, KEYS);
-    const told = toldBytes() - before;
-    t.ok(told < (WAITING * ANSWER_BYTES) / 2, `${told} bytes were sent`);
+t.test('ranges wait for a connection whose window is used up, and others are served', async (t) => {
+  const started = await start(t);
+  const { port, toldBytes } = started;
+  const before = toldBytes();
+  const client = open(port, NARROW);
+  t.teardown(() => client.socket.destroy());
+  const streams = ask(client, WAITING);
+  const other = new GrpcClient(`127.0.0.1:${port}`);
+  t.teardown(() => other.close());
+  await until(() => toldBytes() - before >= ANSWER_BYTES);
+  await until(async () => (await underWay(started)) <= 0);
+  const { kvs } = await other.call(KVService.Range, keys);
+  t.equal(kvs.length, KEYS);
+  const told = toldBytes() - before;
+  t.ok(told < 1.25 * WAITING * ANSWER_BYTES, `no range is read again: ${told} bytes were sent`);
 
-    // Once the client opens its window, every response arrives.
-    client.send(frame(H2Frame.WindowUpdate, 0, 0, u32(WIDE - NARROW)));
-    for (const stream of streams) {
-      const isEnd = (each: { streamId: number; type: number; flags: number }): boolean =>
-        each.streamId === stream && each.type === H2Frame.Headers && (each.flags & 1) !== 0;
-      await client.until(isEnd);
-    }
-    const ofBodies = client.frames.filter(({ type }) => type === H2Frame.Data);
-    const bytes = ofBodies.reduce((sum, { payload }) => sum + payload.length, 0);
-    t.ok(bytes > WAITING * KEYS * VALUE_BYTES, `${bytes} bytes were received`);
-  },
-);
+  // Once the client opens its window, every response arrives.
+  client.send(frame(H2Frame.WindowUpdate, 0, 0, u32(WIDE - NARROW)));
+  for (const stream of streams) {
+    const isEnd = (each: { streamId: number; type: number; flags: number }): boolean =>
+      each.streamId === stream && each.type === H2Frame.Headers && (each.flags & 1) !== 0;
+    await client.until(isEnd);
+  }
+  const ofBodies = client.frames.filter(({ type }) => type === H2Frame.Data);
+  const bytes = ofBodies.reduce((sum, { payload }) => sum + payload.length, 0);
+  t.ok(bytes > WAITING * KEYS * VALUE_BYTES, `${bytes} bytes were received`);
+});

@@ -101,8 +101,8 @@ const SLOW: Readonly<Record<string, readonly string[]>> = {
 };
 
 /**
- * The parts of `.ci/run`, as suites and paths. A file belongs to the first part that selects it, and
- * the quick suite to none. The gate runs for every change. Each other part fits into an hour.
+ * The parts of `.ci/run`, as suites and paths. A file belongs to the first part that selects it,
+ * and the quick suite to none. The gate runs for every change.
  */
 export const PARTS: Readonly<Record<string, readonly string[]>> = {
   gate: [

@@ -1,6 +1,7 @@
 /**
- * Runs workloads on real etcd and on kvorum, in the same memory. Wherever etcd completes one, kvorum
- * must complete it without an error or a reconnection. Wherever etcd is killed, kvorum must survive.
+ * Runs workloads on real etcd and on kvorum, in the same memory. Wherever etcd completes one,
+ * kvorum must complete it without an error or a reconnection. Wherever etcd is killed, kvorum must
+ * survive.
  */
 
 import t from 'tap';

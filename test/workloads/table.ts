@@ -171,6 +171,11 @@ export const ALL = {
     valueBytes: MB,
     flags: ' --sort-by=MODIFY',
   }),
+  'a sorted list of 100,000 small keys': lists({
+    count: 100_000,
+    valueBytes: 20,
+    flags: ' --sort-by=MODIFY',
+  }),
   'a list of 40 MB in a transaction': listInTxn,
   'a list of 20 MB as JSON': listAsJson,
   '30 lists of 2 MB at 700 kB/s': lists({

@@ -48,7 +48,7 @@ export async function readRange(
   for (let rest = whole; ; ) {
     const limit = Math.min(wantedCount - kvs.length, PAGE_PAIRS_MAX);
     const body = { ...rest, limit, pageBytes: PAGE_BYTES };
-    const page = await outwaitRateLimit(client, options.signal, () => read(() => body));
+    const page = await read(() => body);
     first ??= page;
     kvs.push(...page.kvs);
     if (!page.more || kvs.length === wantedCount) return { ...first, kvs, more: page.more };

@@ -11,8 +11,8 @@
  *   always       for a small message on a connection that holds nothing.
  *
  * While work waits, a stream whose client has read nothing for CLIENT_STALL_MAX_MS is ended. The
- * response to a write cannot be produced again, so it never waits. If such responses reach twice the
- * limit, the streams that have gone longest without reading are ended at once.
+ * response to a write cannot be produced again, so it never waits. If such responses reach twice
+ * the limit, the streams that have gone longest without reading are ended at once.
  */
 
 import type { Socket } from 'node:net';
@@ -33,6 +33,8 @@ const LARGE_FRACTION = 1 / 4;
 export type Unread = {
   readonly outbox: Outbox;
   readonly queuedBytes: number;
+  /** With the part of a buffer that has been sent already. */
+  readonly retainedBytes: number;
   /** Whether it waits for its turn on the connection, and not for a window of its own. */
   readonly waitsForConnection: boolean;
   /** Discards the bytes and ends the calls that they belong to. */
@@ -75,6 +77,10 @@ export class Outbox implements Unread {
     this.#socket = socket;
   }
 
+  get retainedBytes(): number {
+    return this.queuedBytes;
+  }
+
   /** The client's address and port. */
   get remote(): string {
     return remoteOf(this.#socket as Socket);
@@ -89,7 +95,9 @@ export class Outbox implements Unread {
   hasRoom(sizeBytes: number): boolean {
     const isSmall = sizeBytes <= SMALL_MESSAGE_BYTES;
     const isIdle = this.heldBytes === 0;
-    return (isSmall && isIdle) || this.all.fits(sizeBytes, isSmall || isIdle ? 3 / 2 : 1);
+    // Small messages pass the reservations, which slow lists keep for long.
+    if (isSmall) return isIdle || this.all.fits(sizeBytes - this.all.reservedBytes, 3 / 2);
+    return this.all.fits(sizeBytes, isIdle ? 3 / 2 : 1);
   }
 
   /**
@@ -133,12 +141,14 @@ export type OutboxesOptions = {
   readonly onEvict?: (remote: string, unreadBytes: number) => void;
 };
 
-/** The unread responses of all connections of a gateway thread, and the work that waits for them. */
+/**
+ * The unread responses of all connections of a gateway thread, and the work that waits for them.
+ */
 export class Outboxes {
   readonly options: OutboxesOptions;
   /** The memory of all backlogs and reservations. */
   usedBytes = 0;
-  #reservedBytes = 0;
+  reservedBytes = 0;
   readonly #clock: Pick<Clock, 'every' | 'soon'>;
   readonly #bytesMax: number;
   /** When the client last read from each backlog, oldest first. */
@@ -168,7 +178,7 @@ export class Outboxes {
   fits(sizeBytes: number, multiple: number): boolean {
     const excessBytes = this.usedBytes + sizeBytes - multiple * this.#bytesMax;
     if (excessBytes <= (sizeBytes > this.#bytesMax * LARGE_FRACTION ? sizeBytes : 0)) return true;
-    for (const { queuedBytes } of this.#large) if (queuedBytes >= excessBytes) return true;
+    for (const { retainedBytes } of this.#large) if (retainedBytes >= excessBytes) return true;
     return false;
   }
 
@@ -207,7 +217,8 @@ export class Outboxes {
       this.#holders.delete(holder);
     }
     if (queuedBytes > 0 && !this.#holders.has(holder)) this.#holders.set(holder, this.#tick);
-    if (queuedBytes > this.#bytesMax * LARGE_FRACTION) this.#large.add(holder);
+    if (queuedBytes > 0 && holder.retainedBytes > this.#bytesMax * LARGE_FRACTION)
+      this.#large.add(holder);
     else this.#large.delete(holder);
     if (this.#holders.size > 0) this.#ticker ??= this.#clock.every(TICK_MS, () => this.#onTick());
     else {
@@ -237,14 +248,14 @@ export class Outboxes {
   }
 
   get #isOverfull(): boolean {
-    return !this.fits(-this.#reservedBytes, 2);
+    return !this.fits(-this.reservedBytes, 2);
   }
 
   #setReserved(claim: Claim, isReserved: boolean): void {
     const deltaBytes = isReserved ? claim.sizeBytes : -claim.sizeBytes;
     claim.isReserved = isReserved;
     claim.outbox.heldBytes += deltaBytes;
-    this.#reservedBytes += deltaBytes;
+    this.reservedBytes += deltaBytes;
     this.charge(deltaBytes);
   }
 
@@ -273,8 +284,11 @@ export class Outboxes {
   #onTick(): void {
     this.#tick += 1;
     this.#grant();
-    if (this.#waiting.size === 0) return;
+    let wantedBytes = 0;
+    for (const { sizeBytes } of this.#waiting) wantedBytes += sizeBytes;
+    const targetBytes = Math.min(this.usedBytes, this.#bytesMax) - wantedBytes;
     for (const [holder, ownTick] of this.#holders) {
+      if (this.#waiting.size === 0 || this.usedBytes <= targetBytes) return;
       const readTick = Math.max(ownTick, holder.waitsForConnection ? holder.outbox.readTick : 0);
       if ((this.#tick - readTick) * TICK_MS > CLIENT_STALL_MAX_MS) this.#evict(holder);
     }

@@ -64,6 +64,8 @@ export type Exchange = {
   /** Writes part of a body that has a content-length, without copying it. Absent if unsupported. */
   readonly writeBytes?: (bytes: Buffer) => void;
   readonly end: () => void;
+  /** Ends an incomplete response with an error. Absent if only closing the connection can. */
+  readonly abort?: () => void;
 };
 
 /** The content type of plain text. */

@@ -1,6 +1,7 @@
 /** Adapts an HTTP/2 stream that is not gRPC to the Exchange interface. */
 
 import type { Outbox } from '../calls/outbox.ts';
+import { H2Error } from '../http2/frames.ts';
 import { writeHeaderBlock } from '../http2/hpack.ts';
 import type { Http2Stream, StreamListener } from '../http2/stream.ts';
 import { type Exchange, type ExchangeListener, type HttpHeaders, splitTarget } from './exchange.ts';
@@ -56,6 +57,10 @@ export class Http2Exchange implements Exchange, StreamListener {
 
   end(): void {
     this.#stream.end();
+  }
+
+  abort(): void {
+    this.#stream.reset(H2Error.Internal);
   }
 
   onData(chunk: Buffer): void {

@@ -82,6 +82,10 @@ export class Http2Stream implements Unread {
     return this.#owner.outbox;
   }
 
+  get retainedBytes(): number {
+    return this.queuedBytes + this.#sentBytes;
+  }
+
   get waitsForConnection(): boolean {
     return this.sendWindow > 0;
   }
@@ -159,11 +163,9 @@ export class Http2Stream implements Unread {
       const rest = this.#sentBytes === 0 ? next : next.subarray(this.#sentBytes);
       const sent = this.#owner.sendData(this, rest);
       if (this.isEnded) return false;
+      this.#sentBytes += sent;
       this.#addQueued(-sent);
-      if (sent < rest.length) {
-        this.#sentBytes += sent;
-        return false;
-      }
+      if (sent < rest.length) return false;
       this.#sentBytes = 0;
       waiting?.shift();
       this.outbox.all.release(next);

@@ -152,8 +152,8 @@ export class JsonCall implements Call, ExchangeListener {
       this.#exchange.write(errorLine(status, this.#release));
       this.#exchange.end();
     } else if (this.#hasHead) {
-      // Only the end of the connection shows that a body is incomplete.
-      this.outbox.evict();
+      if (this.#exchange.abort === undefined) this.outbox.evict();
+      else this.#exchange.abort();
     } else respondError(this.#exchange, this.#release, status);
   }
 

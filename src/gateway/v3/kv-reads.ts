@@ -1,6 +1,7 @@
 /**
- * Serves Range and read-only Txn. A response is sent whole if the gateway can spare the memory for
- * it, and is otherwise read again in pages (paged/).
+ * Serves Range and read-only Txn. A large range in key order is read again in pages (paged/),
+ * unless the gateway can spare the memory for it. Other responses wait for room, and are paged only
+ * if they exceed the node's limit.
  */
 
 import {
@@ -9,14 +10,7 @@ import {
   WHOLE_RANGE_BYTES_MAX,
 } from '../../../include/gateway.ts';
 import { type RangeRequest, SortTarget, type TxnRequest } from '../../../include/kvstore.ts';
-import {
-  ErrorCode,
-  FrameType,
-  type KvorumError,
-  type RangeReply,
-  type Reply,
-  type TxnReply,
-} from '../../../include/rpc.ts';
+import { ErrorCode, FrameType, type KvorumError, type RangeReply } from '../../../include/rpc.ts';
 import type { RangeResponse, TxnResponse } from '../../etcd/schema/kv.ts';
 import { listBytes } from '../../rpc/codecs/reply-parts.ts';
 import { type Call, failCall, OK } from '../calls/call.ts';
@@ -44,10 +38,9 @@ export class KvReads {
   range(range: RangeRequest, call: Call<RangeResponse>): void {
     const node = this.#node;
     const type = FrameType.Range;
-    if (call.respondInParts === undefined) {
-      const fail = (error: KvorumError): void => failCall(call, error);
-      return node.read({ type, body: range }, (reply) => sendRange(node, call, reply), fail, call);
-    }
+    // Every page of a sorted range repeats the sort, so such a range is paged only if it must be.
+    const isSorted = range.sortTarget !== SortTarget.Key;
+    if (isSorted || call.respondInParts === undefined) return this.#whole(range, call);
     const listCount = Number(range.rangeEnd.length > 0);
     this.#listCount += listCount;
     const fail = (error: KvorumError): void => {
@@ -57,28 +50,36 @@ export class KvReads {
     const onReply = (reply: RangeReply): void => {
       this.#listCount -= listCount;
       const isCut = reply.more && extentOf(reply).pairCount !== range.limit;
-      if (isCut || !fitsWhole(call, { type, body: reply })) this.#inPages(range, call);
-      else sendRange(node, call, reply);
+      const sizeBytes = listBytes({ type, body: reply });
+      const isLarge = sizeBytes > PAGED_RESPONSE_BYTES;
+      if (isCut || (isLarge && !call.outbox.all.hasSpare(sizeBytes))) this.#inPages(range, call);
+      else if (call.outbox.hasRoom(sizeBytes)) sendRange(node, call, reply);
+      else this.#whole(range, call);
     };
     node.send({ type, body: this.#firstTry(range) }, onReply, fail, call);
   }
 
   txn(txn: TxnRequest, call: Call<TxnResponse>): void {
-    const node = this.#node;
-    const type = FrameType.Txn;
-    const respond = (reply: TxnReply): void => call.respond(txnResponse(node.header(reply), reply));
-    const fail = (error: KvorumError): void => this.#onError(txn, call, error);
-    if (call.respondInParts === undefined)
-      return node.read({ type, body: txn }, respond, fail, call);
-    const onReply = (reply: TxnReply): void =>
-      fitsWhole(call, { type, body: reply }) ? respond(reply) : this.#inPages(txn, call);
-    node.send({ type, body: txn }, onReply, fail, call);
+    this.#node.read(
+      { type: FrameType.Txn, body: txn },
+      (reply) => call.respond(txnResponse(this.#node.header(reply), reply)),
+      (error) => this.#onError(txn, call, error),
+      call,
+    );
+  }
+
+  #whole(range: RangeRequest, call: Call<RangeResponse>): void {
+    this.#node.read(
+      { type: FrameType.Range, body: range },
+      (reply) => sendRange(this.#node, call, reply),
+      (error) => this.#onError(range, call, error),
+      call,
+    );
   }
 
   /** Has the node stop early in a range that would not be sent whole anyway. */
   #firstTry(range: RangeRequest): RangeRequest {
-    // Every page of a sorted range repeats the sort, so such a range is paged only if it must be.
-    if (range.rangeEnd.length === 0 || range.sortTarget !== SortTarget.Key) return range;
+    if (range.rangeEnd.length === 0) return range;
     const shareBytes = Math.floor(this.#node.memory.gatheredBytesMax / this.#listCount);
     const pageBytes = Math.min(this.#wholeBytesMax, Math.max(STREAM_PAGE_BYTES, shareBytes));
     return { ...range, pageBytes };
@@ -97,13 +98,6 @@ export class KvReads {
   #inPages(request: RangeRequest | TxnRequest, call: Call<never>): void {
     new PagedResponse(this.#node, this.#turns, call).serve(request);
   }
-}
-
-function fitsWhole({ outbox }: Call<never>, reply: Reply): boolean {
-  const sizeBytes = listBytes(reply);
-  return sizeBytes <= PAGED_RESPONSE_BYTES
-    ? outbox.hasRoom(sizeBytes)
-    : outbox.all.hasSpare(sizeBytes);
 }
 
 function sendRange(node: NodeClient, call: Call<RangeResponse>, reply: RangeReply): void {

@@ -20,7 +20,8 @@ import { isSweepHeld, isSwept } from '../writes/compaction.ts';
 /**
  * Computes the CRC-32 of all revisions up to `requested`, in order.
  * @param requested a revision; 0 for the current one
- * @param passesHolds whether to omit the revisions that a held sweep will remove, instead of waiting
+ * @param passesHolds whether to omit the revisions that a held sweep will remove, instead of
+ * waiting
  */
 export function* hashRevisions(
   pace: StepBudget,

@@ -181,6 +181,8 @@ export class ClientGate {
 
   #account({ id, caller, request, kind, sizeBytes }: Arrival, limiters: readonly Limiter[]): void {
     if (rowOf(request.type)?.load === 'free') return;
+    const isRepeated = request.type === FrameType.Range && request.body.hold?.isRepeated === true;
+    if (isRepeated && this.#client.isGateway) return;
     caller.connection.requestCount += 1;
     this.#clients.load.record(caller, kind, request, sizeBytes);
     this.#client.accounting.expectResponse(id, request, limiters);

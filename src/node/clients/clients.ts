@@ -66,6 +66,7 @@ export class Clients {
   tick(nowMs: number): void {
     this.load.tick(nowMs);
     this.blocks.expire(nowMs);
+    this.unread.tick();
   }
 
   /** Runs work that yields after each item, without delaying requests. It starts at once. */

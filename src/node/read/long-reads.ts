@@ -7,8 +7,8 @@
  *
  * `bufferedBytesMax` bounds the partial results of all reads except the largest runnable one; above
  * that limit only that read continues. A hash or a count buffers nothing, so no read waits for its
- * end. Follow-up work on a result (writing a large reply) takes the read's queue position, so results
- * do not pile up.
+ * end. Follow-up work on a result (writing a large reply) takes the read's queue position, so
+ * results do not pile up.
  */
 
 import type { LongRead } from '../../../include/kvstore.ts';

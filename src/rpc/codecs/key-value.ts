@@ -115,6 +115,7 @@ export function putRangeRequest(writer: FrameWriter, range: RangeRequest): void 
   if (range.hold !== undefined) {
     writer.u64(range.hold.id);
     writer.u64(range.hold.skipCount);
+    writer.flag(range.hold.isRepeated);
     writer.flag(range.hold.isReleased);
   }
   writer.sized(range.key);
@@ -164,7 +165,12 @@ export function readRangeRequest(body: BodyReader, knownBits = RANGE_BITS): Rang
 }
 
 function readHold(body: BodyReader): RangeHold {
-  return { id: body.u64('hold'), skipCount: body.u64('skip'), isReleased: body.flag('release') };
+  return {
+    id: body.u64('hold'),
+    skipCount: body.u64('skip'),
+    isRepeated: body.flag('repeated'),
+    isReleased: body.flag('release'),
+  };
 }
 
 /** Encodes the body of a DELETE_RANGE. */

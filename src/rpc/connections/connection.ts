@@ -240,7 +240,7 @@ export class Connection {
     if (this.#batchBytes > 0) {
       this.stalledTicks += 1;
       if (this.stalledTicks >= this.#limits.stallTicksMax) {
-        this.#dropSlowReader();
+        this.dropSlowReader();
         return;
       }
     }
@@ -294,7 +294,7 @@ export class Connection {
       this.#deliver(type, id, buffer, bodyStart, bodyEnd);
     }
     if (this.#isOverloaded(this.#limits.inflightMax)) this.#pauseReading();
-    if (this.queuedBytes > this.#limits.queuedBytesMax) this.#dropSlowReader();
+    if (this.queuedBytes > this.#limits.queuedBytesMax) this.dropSlowReader();
   };
 
   #deliver(type: number, id: number, buffer: Buffer, bodyStart: number, bodyEnd: number): void {
@@ -369,7 +369,8 @@ export class Connection {
     if (this.#isPaused) this.#resumeReading();
   };
 
-  #dropSlowReader(): void {
+  /** Ends the connection because its responses are not being read. */
+  dropSlowReader(): void {
     const detail = `${this.queuedBytes} bytes of responses are unread: read them as they arrive`;
     this.reject(new KvorumError(ErrorCode.SlowReader, detail), CloseReason.SlowReader);
   }

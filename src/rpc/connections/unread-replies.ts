@@ -7,29 +7,35 @@
  */
 
 import { SMALL_MESSAGE_BYTES } from '../../../include/memory.ts';
-import { CLIENT_QUEUED_BYTES_PAUSE, ConnectionRole } from '../../../include/rpc.ts';
+import {
+  CLIENT_QUEUED_BYTES_PAUSE,
+  ConnectionRole,
+  WRITE_BATCH_BYTES,
+} from '../../../include/rpc.ts';
 import type { Connection } from './connection.ts';
+import { CLIENT_LIMITS } from './limits.ts';
 
-/** The connection fields that this file uses. */
+/** The connection fields that findSlowest uses. */
 export type Unread = Pick<Connection, 'hello' | 'isClosed' | 'queuedBytes' | 'stalledTicks'>;
 
 /** Decides whether there is room for a message to a native client. */
 export class UnreadReplies {
   readonly #bytesMax: number;
   /** The connections that may have more than a small message queued. */
-  readonly #holders = new Set<Unread>();
+  readonly #holders = new Set<Connection>();
+  #isAwaited = false;
 
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax;
   }
 
   /** Counts a connection's backlog until it has been read. */
-  track(connection: Unread): void {
+  track(connection: Connection): void {
     this.#holders.add(connection);
   }
 
   /** Returns whether a message may be written now, and counts it if the caller then does so. */
-  hasRoom(connection: Unread, sizeBytes: number): boolean {
+  hasRoom(connection: Connection, sizeBytes: number): boolean {
     const { queuedBytes } = connection;
     if (queuedBytes + sizeBytes <= SMALL_MESSAGE_BYTES) return true;
     let sumBytes = 0;
@@ -38,9 +44,24 @@ export class UnreadReplies {
       else sumBytes += each.queuedBytes;
     }
     this.track(connection);
-    // Half of the room is kept from huge replies and from clients that are behind already.
-    const isModest = queuedBytes === 0 && sizeBytes <= CLIENT_QUEUED_BYTES_PAUSE;
-    return sumBytes < (isModest ? this.#bytesMax : this.#bytesMax / 2);
+    // Clients that are behind, and then huge replies, leave room for the others.
+    if (queuedBytes > WRITE_BATCH_BYTES) return sumBytes < this.#bytesMax / 2;
+    const multiple = sizeBytes > CLIENT_QUEUED_BYTES_PAUSE ? 3 / 4 : 3 / 2;
+    const hasRoom = sumBytes < multiple * this.#bytesMax;
+    this.#isAwaited ||= !hasRoom;
+    return hasRoom;
+  }
+
+  /**
+   * Disconnects stalled clients if others wait for room. A watcher may otherwise stall for long.
+   */
+  tick(): void {
+    for (const each of this.#holders) {
+      if (each.isClosed) this.#holders.delete(each);
+      else if (this.#isAwaited && each.stalledTicks >= CLIENT_LIMITS.stallTicksMax)
+        each.dropSlowReader();
+    }
+    this.#isAwaited = false;
   }
 }
 

@@ -334,7 +334,7 @@ const LIMITS_SETTINGS = inGroup(SettingGroup.Limits, {
   'memory-limit-bytes': {
     type: size(MEMORY_LIMIT_BYTES_MIN),
     whenUnset: 'the cgroup limit, or the RAM',
-    description: 'Amount of memory from which response and buffer limits are derived',
+    description: 'Memory from which buffer limits are derived, and near which writes slow down',
   },
   'protected-prefixes': {
     type: listOf(text('a key prefix'), 'a list of key prefixes'),

@@ -4,6 +4,7 @@ import t from 'tap';
 import { SMALL_MESSAGE_BYTES } from '../../../include/memory.ts';
 import { CLIENT_STALL_MAX_MS } from '../../../include/rpc.ts';
 import { Outbox, Outboxes } from '../../../src/gateway/calls/outbox.ts';
+import { Http2Stream } from '../../../src/gateway/http2/stream.ts';
 import { ManualClock } from '../../rpc/manual-clock.ts';
 import { nextTick } from '../../wait.ts';
 
@@ -43,6 +44,18 @@ t.test('one message of any size fits, and delays no ordinary one', async (t) => 
   open(100 * MIB);
   await nextTick();
   t.strictSame([holders[0].hasRoom(MIB), holders[0].hasRoom(100 * MIB), cut], [true, false, []]);
+});
+
+t.test('a huge message stays exempt while its client reads it', async (t) => {
+  const { open, cut } = start(0);
+  const sendData = (stream, { length }) => Math.min(length, stream.sendWindow);
+  const stream = new Http2Stream({ outbox: open(), sendData }, 1, [], 0, 0);
+  stream.write(Buffer.alloc(40 * MIB));
+  stream.adjustSendWindow(39 * MIB);
+  stream.resume();
+  t.ok(open(100).hasRoom(MIB));
+  await nextTick();
+  t.equal(cut.length, 0);
 });
 
 t.test('a shared buffer counts once, until its last stream has sent it', async (t) => {

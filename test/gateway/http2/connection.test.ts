@@ -429,7 +429,7 @@ t.test(
       u32(response.length),
     ]);
     client.send(OPENING, frame(H2Frame.Settings, 0, 0, setting), widen(0), headersFrame(1));
-    t.ok((await until(() => outboxes.queuedBytes)) > response.length / 2);
+    t.ok((await until(() => outboxes.usedBytes)) > response.length / 2);
     client.send(headersFrame(3));
     t.equal(await until(() => ids[1]), 3);
   },

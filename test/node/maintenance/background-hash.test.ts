@@ -28,7 +28,11 @@ function createHash() {
     clock.soon(next);
   };
   const hash = new BackgroundHash({
-    store: { beginHash: beginHash as never, compactRevision: () => state.compactRevision },
+    store: {
+      beginHash: beginHash as never,
+      isSweepHeld: () => false,
+      compactRevision: () => state.compactRevision,
+    },
     clock,
     throttle: { after },
     isOpen: () => state.isOpen,

@@ -27,6 +27,7 @@ function start() {
       corruption: () => undefined,
       isHalted: () => false,
       applied: () => ({ index: state.applied }) as never,
+      expireHolds: () => {},
       durableApplied: () => state.durable,
       unflushedBytes: () => state.applied - state.durable,
     },

@@ -4,6 +4,7 @@ import t from 'tap';
 import { LIMITS } from '../../../include/limits.ts';
 import { MEMORY_BASE_BYTES } from '../../../include/memory.ts';
 import { FrameType } from '../../../include/rpc.ts';
+import { CLIENT_LIMITS } from '../../../src/rpc/connections/limits.ts';
 import { putOp, txnOf } from '../../kvstore/store-requests.ts';
 import { until } from '../../wait.ts';
 import { clientOf } from '../admit/auth-fixture.ts';
@@ -16,7 +17,11 @@ t.test('large replies and events wait for room, and small ones pass', async (t) 
   const client = clientOf(t, [endpoint]);
   const large = client.watch('large', { startRevision: 1 });
   await large.progress();
-  const hog = { isClosed: false, queuedBytes: 2 ** 30 };
+  const hog = {
+    isClosed: false,
+    queuedBytes: 2 ** 30,
+    dropSlowReader: () => Object.assign(hog, { isClosed: true }),
+  };
   member.clients.unread.track(hog);
   const other = clientOf(t, [endpoint]);
   await other.put('large', Buffer.alloc(100_000));
@@ -25,7 +30,8 @@ t.test('large replies and events wait for room, and small ones pass', async (t) 
   await until(() => member.readServer.longReadCount === 1);
   t.equal(member.store.watches.counts().lagging, 1);
   t.equal(`${(await other.get('small')).value}`, 'on');
-  hog.queuedBytes = 0;
+  t.notOk(hog.isClosed, 'a client that reads keeps its connection');
+  hog.stalledTicks = CLIENT_LIMITS.stallTicksMax;
   t.equal((await waiting).value.length, 100_000);
   t.equal((await large[Symbol.asyncIterator]().next()).value.events.length, 1);
 });

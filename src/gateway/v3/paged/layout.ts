@@ -1,4 +1,6 @@
-/** Lays a Range or Txn response out as fixed bytes with gaps, which the pairs of its ranges fill. */
+/**
+ * Lays a Range or Txn response out as fixed bytes with gaps, which the pairs of its ranges fill.
+ */
 
 import type { RangeRequest } from '../../../../include/kvstore.ts';
 import type { RangeReply } from '../../../../include/rpc.ts';

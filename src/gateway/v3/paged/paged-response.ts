@@ -44,14 +44,16 @@ import type { PageTurns, Turn } from './page-turns.ts';
 /** Milliseconds that a page may take. A timeout would waste all the pages before it. */
 const PAGE_TIMEOUT_MS = 60_000;
 
-/** The size of the copies that the transport gets. A slow client may cost one read of a page for each. */
+/**
+ * The size of the copies that the transport gets. A slow client may cost one read of a page for
+ * each.
+ */
 const SLICE_BYTES = 64 * 1024;
 
 /** The most that the length of a gRPC message can express. */
 const RESPONSE_BYTES_MAX = 2 ** 32 - 1;
 
-const OVERTAKEN =
-  'kvorum: the revision was compacted, or permissions changed, while the response was being read; retry';
+const OVERTAKEN = 'kvorum: a compaction or a change of permissions interrupted the response; retry';
 
 /** A page in memory. `next` is the request for the page after it, if the response has one. */
 type Page = {
@@ -68,7 +70,12 @@ export class PagedResponse {
   readonly #turns: PageTurns;
   readonly #call: Call<never>;
   readonly #isProtobuf: boolean;
-  readonly #hold: RangeHold = { id: randomInt(2 ** 48 - 1), skipCount: 0, isReleased: false };
+  readonly #hold: RangeHold = {
+    id: randomInt(2 ** 48 - 1),
+    skipCount: 0,
+    isRepeated: false,
+    isReleased: false,
+  };
   readonly #gaps = new Map<RangeResponse, Gap>();
   #caller: Caller;
   #turn: Turn | undefined;
@@ -146,7 +153,7 @@ export class PagedResponse {
     const checksums: number[] = [];
     let length = 0;
     for (let request: RangeRequest | undefined = firstPage; request; request = this.#page!.next) {
-      await this.#load(request);
+      await this.#load(request, false);
       checksums.push(this.#page!.checksum);
       length += this.#page!.bytes.length;
       outline.more = this.#page!.more;
@@ -174,7 +181,7 @@ export class PagedResponse {
       let offset = 0;
       do {
         await this.#drained();
-        await this.#load(request).catch((error) => {
+        await this.#load(request, true).catch((error) => {
           throw hasCode(error, ErrorCode.Compacted) ? overtaken() : error;
         });
         if (this.#page!.checksum !== checksum) throw overtaken();
@@ -210,13 +217,13 @@ export class PagedResponse {
   // ---- pages ----
 
   /** Brings a page into memory, unless it is there. */
-  async #load(request: RangeRequest): Promise<void> {
+  async #load(request: RangeRequest, isRepeated: boolean): Promise<void> {
     if (this.#page?.request === request) return;
     this.#page = undefined;
     if (this.#turn?.isOver()) this.#endTurn();
     this.#turn ??= await this.#turns.take();
     this.#turn.onOver = () => this.#wake();
-    const reply = await this.#read(request);
+    const reply = await this.#read({ ...request, hold: { ...request.hold!, isRepeated } });
     const next = nextPage(request, reply);
     const bytes = encodePage(reply, next === undefined);
     this.#page = { request, bytes, checksum: crc32(bytes), more: reply.more, next };
