@@ -115,7 +115,8 @@ const PARTS: Readonly<Record<string, Part>> = {
   },
   files: {
     read: async ({ work }) => {
-      const paths = globSync('**/*', { cwd: work }).sort();
+      // LMDB's lock file holds no data, and any release creates it if it is missing.
+      const paths = globSync('**/*', { cwd: work, exclude: ['**/*.lmdb-lock'] }).sort();
       return paths.map((path) => ({ path, isWritten: statSync(join(work, path)).mtimeMs > 0 }));
     },
     reset: async ({ work, given }) => {
