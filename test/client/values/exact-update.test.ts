@@ -75,6 +75,20 @@ t.test('a value that is read unchanged is validated once, and so is the result',
   t.strictSame(calls, ['schema', 'change', 'schema']);
 });
 
+t.test('a function that uses up a pending amount does not lose it in a later call', async (t) => {
+  const schema = z.object({
+    l: z.array(z.object({ id: z.number(), n: z.number() })),
+    t: z.number(),
+  });
+  const pending = [10];
+  const change = ({ l, t }) => ({
+    l: l.map((each) => ({ ...each, n: 0 })),
+    t: t + (pending.pop() ?? 0),
+  });
+  const stored = '{"l":[{"id":1,"n":1,"h":1},{"id":2,"n":2,"h":2}],"t":100}';
+  t.equal(JSON.parse(await updated(stored, change, schema)).t, 110);
+});
+
 t.test('only a guess causes a warning, once per collection', async (t) => {
   const { client } = await clusterFor(t, 1);
   const warnings = t.capture(process, 'emitWarning');

@@ -126,7 +126,8 @@ export async function updateByTracing<T>(
       return value;
     });
   const last = await call({ ...tracing, change }, given);
-  return hasThrown || last.addedCount < first.addedCount ? first : last;
+  const isSpent = isSameValue(last.value, tracing.probed.result);
+  return hasThrown || isSpent || last.addedCount < first.addedCount ? first : last;
 }
 
 async function call<T>(tracing: Tracing<T>, current: T): Promise<Outcome<T>> {
