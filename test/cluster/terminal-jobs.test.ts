@@ -84,6 +84,13 @@ row('SIGTERM ends the job', [...HOLDERS, ...WATCHES, CHECK], async (t, line) => 
   await job.leaves();
 });
 
+row('SIGHUP on a live terminal lets the job clean up', HOLDERS, async (t, line) => {
+  const job = await start(t, line, `trap 'echo clean; exit' TERM; step child & wait`, ['child']);
+  job.signal('kvorum', 'SIGHUP');
+  await job.leaves();
+  t.equal(job.read('output'), 'clean\n');
+});
+
 row('a command may finish first', WATCHES, async (t, line) => {
   const job = await start(t, line, 'kill $PPID; sleep 0.5; echo finished', []);
   await job.leaves();

@@ -28,7 +28,7 @@ const POLL_MS = 50;
 const MARKER_VARIABLE = '_KVORUM_JOB';
 
 /** Read at the start, because a terminal that has hung up no longer counts as one. */
-const HAS_TERMINAL = [0, 1, 2].some(isatty);
+const TERMINALS = [0, 1, 2].filter(isatty);
 
 type Process = {
   readonly pid: number;
@@ -67,7 +67,9 @@ export class Job {
     const patientUntilMs = performance.now() + (command.signalCode === 'SIGINT' ? JOB_GRACE_MS : 0);
     let urgentMs: number | undefined;
     for (let wasHangup = false; ; ) {
-      const isHangup = HAS_TERMINAL && (stop.hungUp?.aborted || command.signalCode === 'SIGHUP');
+      const hasSignal = stop.hungUp?.aborted === true || command.signalCode === 'SIGHUP';
+      // `kill -HUP` on a live terminal is an ordinary request to stop.
+      const isHangup = hasSignal && !TERMINALS.every(isatty);
       // One search can miss a process that is just being forked.
       const found = this.#find(command) ?? this.#find(command) ?? new Map<number, Process>();
       const sparesNohup = isHangup && !stop.urgent.aborted;
