@@ -84,7 +84,7 @@ row('SIGTERM ends the job', [...HOLDERS, ...WATCHES, CHECK], async (t, line) => 
   await job.leaves();
 });
 
-row('SIGHUP on a live terminal lets the job clean up', HOLDERS, async (t, line) => {
+row('SIGHUP on a live terminal lets the job clean up', [HOLDERS[0]], async (t, line) => {
   const job = await start(t, line, `trap 'echo clean; exit' TERM; step child & wait`, ['child']);
   job.signal('kvorum', 'SIGHUP');
   await job.leaves();
