@@ -2,6 +2,17 @@
  * The standalone Raft core (`import … from 'kvorum/raft'`). Its types are in include/raft.ts and
  * its functions in node/raft/raft.ts. docs/develop/embedding.md shows how to use it.
  *
+ * Safety requires the caller to:
+ * - Keep the order that Ready documents: send `messagesAfterSync` and call `persisted` only after
+ *   the sync, and serve a read only once its index is applied.
+ * - Restart a member with everything that it has synced, and deliver no corrupt message.
+ * - Call `peerLost` when a connection breaks, before any message from the next one. Otherwise a
+ *   follower that returns with a rolled-back disk could confirm a deposed leader's reads.
+ * - If a disk can be replaced, use incarnations: call `setDirectoryClaim` before the first message
+ *   from a directory, and deliver no later message from the previous one.
+ * - With read leases, call `setTime` with a monotonic clock before each input, and keep a restarted
+ *   member from voting until its earlier promises have expired.
+ *
  * Messages cross this boundary in their packed layout (base/raft-message.ts), which programs
  * serialize field by field. `step` and `ready` below shadow the core's functions to convert them.
  */
