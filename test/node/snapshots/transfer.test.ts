@@ -35,46 +35,58 @@ t.test('failed transfers back off, until the peer reconnects', async (t) => {
   t.equal(attemptCount, 12);
 });
 
-t.test('during a long transfer a member serves writes, and turns readers away', async (t) => {
-  const cluster = await GrowingCluster.start(t, { electionMs: 60_000 });
-  await cluster.add(cluster.client([0]), true);
-  await cluster.client([1]).get('key');
-  const { member } = cluster.nodes.get(1);
-  const gateway = new MemberClient({
-    endpoint: `127.0.0.1:${cluster.ports.get(1)}`,
-    clock: createSystemClock(),
-    random: createRandom(1),
-    log: NO_LOG,
-    openOwn: cluster.nodes.get(1).openStream,
-  });
-  t.teardown(() => gateway.close());
-  const send = (type, body) =>
-    new Promise((resolve, reject) =>
-      gateway.router.start({ type, body }, undefined, 30_000, resolve, reject),
-    );
-  const put = () => send(FrameType.Put, putOf('key', 'value'));
-  const get = (serializable) => send(FrameType.Range, { ...rangeOf('key'), serializable });
-  await put();
+t.test(
+  'during a long transfer only a new member serves writes, and turns readers away',
+  async (t) => {
+    const cluster = await GrowingCluster.start(t, { electionMs: 60_000 });
+    await cluster.add(cluster.client([0]), true);
+    await cluster.client([1]).get('key');
+    const { member } = cluster.nodes.get(1);
+    const gateway = new MemberClient({
+      endpoint: `127.0.0.1:${cluster.ports.get(1)}`,
+      clock: createSystemClock(),
+      random: createRandom(1),
+      log: NO_LOG,
+      openOwn: cluster.nodes.get(1).openStream,
+    });
+    t.teardown(() => gateway.close());
+    const send = (type, body) =>
+      new Promise((resolve, reject) =>
+        gateway.router.start({ type, body }, undefined, 30_000, resolve, reject),
+      );
+    const put = () => send(FrameType.Put, putOf('key', 'value'));
+    const get = (serializable) => send(FrameType.Range, { ...rangeOf('key'), serializable });
+    await put();
 
-  member.receive = () => {};
-  // Like a new member, it learns the leader's address only from the snapshot.
-  member.cluster.membership.record = () => undefined;
-  const receiver = new IncomingSnapshots(member).receiver(0);
-  await receiver.onBegin(member.store.applied());
-  await until(() => member.snapshotWait.isLong);
-  const rejection = { code: ErrorCode.SnapshotFailed, message: /use another member/ };
-  await t.rejects(get(false), rejection);
-  await t.resolves(get(true));
-  await t.resolves(put());
-  await t.rejects(get(true), rejection, 'a local read would miss that write');
-  await t.resolves(cluster.client([1, 0]).get('key'), 'a native client fails over');
+    member.receive = () => {};
+    // Like a new member, it learns the leader's address only from the snapshot.
+    member.cluster.membership.record = () => undefined;
+    const receiver = new IncomingSnapshots(member).receiver(0);
+    await receiver.onBegin(member.store.applied());
+    await until(() => member.snapshotWait.isLong);
+    const rejection = { code: ErrorCode.SnapshotFailed, message: /use another member/ };
+    await t.rejects(get(false), rejection);
+    await t.resolves(get(true));
+    const events = [];
+    const held = put().then(() => events.push('put'));
+    const leader = cluster.client([0]);
+    await until(async () => (await leader.get('key')).version === 2);
+    await t.resolves(get(true));
+    t.strictSame(events, [], 'a member with data holds the response');
+    const { applied } = member.store;
+    member.store.applied = () => ({ ...applied(), index: 0 });
+    await held;
+    member.store.applied = applied;
+    await t.rejects(get(true), rejection, 'a local read would miss that write');
+    await t.resolves(cluster.client([1, 0]).get('key'), 'a native client fails over');
 
-  await t.rejects(receiver.onEnd({ bytes: 0 }), 'the snapshot is incomplete');
-  delete member.receive;
-  delete member.cluster.membership.record;
-  await t.resolves(put());
-  for (const serializable of [true, false]) await t.resolves(get(serializable));
-});
+    await t.rejects(receiver.onEnd({ bytes: 0 }), 'the snapshot is incomplete');
+    delete member.receive;
+    delete member.cluster.membership.record;
+    await t.resolves(put());
+    for (const serializable of [true, false]) await t.resolves(get(serializable));
+  },
+);
 
 t.test('no transfer begins while an accepted snapshot awaits its installation', async (t) => {
   const snapshot = { index: 100, term: 1 };
