@@ -11,6 +11,7 @@ import { Etcd3 } from 'etcd3';
 import { Child } from '../child.ts';
 import { freePorts } from '../free-ports.ts';
 import { createMemoryCgroup, removeCgroup } from '../kube-node/cgroups.ts';
+import { nextPoll } from '../wait.ts';
 
 /** Replaces the client's circuit breaker and retries, so that every error shows. */
 const NO_RETRIES = { execute: async (call) => call({}) };
@@ -37,7 +38,9 @@ export async function startStage(t, server, memoryMib) {
     for (const group of groups) await removeCgroup(group);
     rmSync(directory, { recursive: true, force: true });
   });
-  await member.until(async () => (await fetch(`${url}/health`).catch(() => undefined))?.ok);
+  await member.until(async () => (await fetch(`${url}/health`).catch(() => undefined))?.ok, {
+    pause: nextPoll,
+  });
 
   const links = [];
   const stage = {

@@ -127,7 +127,9 @@ async function listBesideTrickles(stage) {
   const links = await times(60, () => stage.link(10_000));
   const trickles = links.map((link) => stage.client(link).kv.range(DATA));
   const list = async () => {
-    await stage.member.until(() => links.every(({ receivedBytes }) => receivedBytes > 1_000));
+    await until(
+      () => !stage.member.isRunning || links.every(({ receivedBytes }) => receivedBytes > 1_000),
+    );
     equal(await stage.etcdctl(await stage.link(), 'get --prefix data/'), hash);
   };
   await Promise.race([list(), ...trickles]);
