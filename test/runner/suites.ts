@@ -96,6 +96,10 @@ const SLOW: Readonly<Record<string, readonly string[]>> = {
     'kvstore/{lmdb/{bulk-load,page-size,write-back,writer},reads/readable-parts}',
     'kvstore/{v2/tree-{limits,twin},watch/{history,watch},writes/{lease,response-limits}}',
     'node/{member/wal-reader,peers/locator,start/running-file,wal/log-suffix}',
+    'client/{extensions/library,recipes/queue,values/json-pairing}',
+    'commands/{coordination/lock,help/help,keys/lease,maintenance/diagnose/sources}',
+    'kvstore/{state/revision-holds,writes/read-ahead}',
+    'node/{maintenance/alarms,read/slow-clients,v2}',
     '{operations-document,released/{stored-data,surface},sim/quick}',
   ],
 };

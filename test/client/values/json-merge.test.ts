@@ -262,21 +262,13 @@ t.test('defaults, dates and idempotent transforms cause no second call', async (
   );
 });
 
-t.test('a window that slides between the calls stores the last result', async (t) => {
+t.test('a window that slides between the two calls stores the first result', async (t) => {
   const text = '[{"id":"a","n":1,"x":1},{"id":"b","n":2,"x":2},{"id":"c","n":3,"x":3}]';
-  let now = 5;
-  const slide = (old) => [...old.filter(({ n }) => now - n < 4), { id: 'a', n: now }];
+  let now = 4;
+  const slide = (old) => [...old.filter(({ n }) => now - n < 3), { id: 'a', n: now++ }];
   t.equal(
-    await updated(
-      text,
-      (old) => {
-        const next = slide(old);
-        now = 6;
-        return next;
-      },
-      ROUTES,
-    ),
-    '[{"id":"c","n":3,"x":3},{"id":"a","n":6}]',
+    await updated(text, slide, ROUTES),
+    '[{"id":"b","n":2,"x":2},{"id":"c","n":3,"x":3},{"id":"a","n":4}]',
   );
 });
 

@@ -24,6 +24,7 @@ function createRemoval() {
   const clock = new ManualClock();
   const store = {
     deletions: { count: () => state.deletions },
+    isSweepHeld: () => false,
     compactedPhysically: () => -state.compactions,
     compactRevision: () => 0,
     revision: () => state.revision,
