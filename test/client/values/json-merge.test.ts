@@ -262,13 +262,19 @@ t.test('defaults, dates and idempotent transforms cause no second call', async (
   );
 });
 
-t.test('a window that slides between the two calls stores the first result', async (t) => {
+t.test('a sliding window stores the last result, unless that repeats the second', async (t) => {
   const text = '[{"id":"a","n":1,"x":1},{"id":"b","n":2,"x":2},{"id":"c","n":3,"x":3}]';
-  let now = 4;
-  const slide = (old) => [...old.filter(({ n }) => now - n < 3), { id: 'a', n: now++ }];
+  const slideAt = (times) => (old) => {
+    const now = times.shift();
+    return [...old.filter(({ n }) => now - n < 4), { id: 'a', n: now }];
+  };
   t.equal(
-    await updated(text, slide, ROUTES),
-    '[{"id":"b","n":2,"x":2},{"id":"c","n":3,"x":3},{"id":"a","n":4}]',
+    await updated(text, slideAt([5, 6, 6.5]), ROUTES),
+    '[{"id":"c","n":3,"x":3},{"id":"a","n":6.5}]',
+  );
+  t.equal(
+    await updated(text, slideAt([5, 6, 6]), ROUTES),
+    '[{"id":"b","n":2,"x":2},{"id":"c","n":3,"x":3},{"id":"a","n":5}]',
   );
 });
 
