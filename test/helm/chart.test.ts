@@ -59,7 +59,9 @@ t.test(
   async (t) => {
     const tls = [OWN_TLS, 'backup.target=s3://b/p,backup.credentialsSecret=s3'];
     const objects = render(...tls, 'backup.recipients={age1x},backup.identitySecret=age');
-    const set = settingsOf(objects);
+    const { 'gateway-threads': threads, ...set } = settingsOf(objects);
+    t.equal(threads, '1', 'a default, which `config` overrides');
+    t.equal(settingsOf(render(OWN_TLS, 'config.gateway-threads=2'))['gateway-threads'], '2');
     const groups: string[] = [SettingGroup.Member, SettingGroup.Bootstrap, SettingGroup.Recovery];
     const open = SETTING_NAMES.filter(
       (name) => !(name in set || groups.includes(settingOf(name).group)),
