@@ -84,8 +84,9 @@ export function verifyLogHashes(raft: Raft, message: CoreMessage): boolean {
     if (from <= log.commitIndex && log.commitIndex <= index) raft.isContradicted = false;
   }
   if (raft.isContradicted) {
-    const startsTooEarly = context !== NO_SUM && from < log.firstSumIndex;
-    return sendMismatch(raft, message, startsTooEarly ? log.firstSumIndex : 0);
+    const needsOtherStart =
+      context !== NO_SUM && (from < log.firstSumIndex || from > log.commitIndex);
+    return sendMismatch(raft, message, needsOtherStart ? Math.max(1, log.firstSumIndex) : 0);
   }
   // Then the Append's own entries, where this log already has their index and term.
   for (let slot = 0; slot < entries.length; slot += 1) {

@@ -95,8 +95,11 @@ function handleLogMismatch(raft: Raft, progress: Progress, message: CoreMessage)
   const { commit: sumsFrom, rejectHint: commitIndex, rejectedIndex } = message;
   // The rejected Append preceded the snapshot, and a probe would request a second one.
   if (progress.state === ProgressState.Snapshot) return;
-  // If the logs agree up to the member's commit index, Appends can overwrite the rest.
-  const index = sumsFrom > 0 ? rejectedIndex : commitIndex;
+  // If the logs agree up to the member's commit index, Appends can overwrite the rest. If no sum
+  // reaches back to that index, it has left memory, and the member gets a snapshot.
+  const canRepeat = sumsFrom > 0 && commitIndex >= raft.log.firstSumIndex;
+  const index = canRepeat ? rejectedIndex : commitIndex;
+  progress.mayBeAhead = false;
   becomeProbe(progress, Math.min(index, lastIndexOf(raft.log)) + 1);
   // Wait for a heartbeat reply. An immediate probe would be rejected in a tight loop.
   progress.isProbeSent = true;

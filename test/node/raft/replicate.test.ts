@@ -212,3 +212,19 @@ t.test('it recovers without a snapshot if its committed entries match', async (t
     t.strictSame(core.entryOf(follower, 99), ENTRIES[98]);
   }
 });
+
+t.test('a sum that starts after its commit index does not count against the leader', async (t) => {
+  for (const hasOlderSums of [true, false]) {
+    const follower = start(2, forked(1, 100));
+    follower.log.commitIndex = 80;
+    follower.isContradicted = true;
+    const raft = leader(hasOlderSums ? ENTRIES : ENTRIES.slice(85));
+    let wantsSnapshot = false;
+    for (let tick = 0; tick < 3 * DEFAULT_SETTINGS.heartbeatTicks && !wantsSnapshot; tick += 1) {
+      core.tick(raft);
+      wantsSnapshot = catchUp(raft, follower);
+      t.notOk(raft.progress.get(2).differs);
+    }
+    t.strictSame([wantsSnapshot, follower.isContradicted], [!hasOlderSums, !hasOlderSums]);
+  }
+});
