@@ -50,10 +50,12 @@ export function serveClient(
     if (readServer.longReadCount > 0) member.schedulePump();
   };
   connection.onDrain = () => {
+    clients.unread.track(connection);
     streams.drained();
     resumeReads();
   };
   connection.onClose = () => {
+    clients.unread.track(connection);
     responder.accounting.close();
     streams.close();
     resumeReads();

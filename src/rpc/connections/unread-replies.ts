@@ -21,33 +21,36 @@ export type Unread = Pick<Connection, 'hello' | 'isClosed' | 'queuedBytes' | 'st
 /** Decides whether there is room for a message to a native client. */
 export class UnreadReplies {
   readonly #bytesMax: number;
-  /** The connections that may have more than a small message queued. */
-  readonly #holders = new Set<Connection>();
+  /** The connections that may have more than a small message queued, with their counted bytes. */
+  readonly #holders = new Map<Connection, number>();
+  #sumBytes = 0;
+  /** The connection that asked last. Its message is counted before the next one. */
+  #last: Connection | undefined;
   #isAwaited = false;
 
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax;
   }
 
-  /** Counts a connection's backlog until it has been read. */
+  /** Counts a connection's current backlog. Each tick counts it again, until it has been read. */
   track(connection: Connection): void {
-    this.#holders.add(connection);
+    const bytes = connection.isClosed ? 0 : connection.queuedBytes;
+    this.#sumBytes += bytes - (this.#holders.get(connection) ?? 0);
+    if (bytes > 0) this.#holders.set(connection, bytes);
+    else this.#holders.delete(connection);
   }
 
   /** Returns whether a message may be written now, and counts it if the caller then does so. */
   hasRoom(connection: Connection, sizeBytes: number): boolean {
     const { queuedBytes } = connection;
     if (queuedBytes + sizeBytes <= SMALL_MESSAGE_BYTES) return true;
-    let sumBytes = 0;
-    for (const each of this.#holders) {
-      if (each.isClosed || each.queuedBytes === 0) this.#holders.delete(each);
-      else sumBytes += each.queuedBytes;
-    }
+    if (this.#last !== undefined) this.track(this.#last);
+    this.#last = connection;
     this.track(connection);
     // Clients that are behind, and then huge replies, leave room for the others.
-    if (queuedBytes > WRITE_BATCH_BYTES) return sumBytes < this.#bytesMax / 2;
+    if (queuedBytes > WRITE_BATCH_BYTES) return this.#sumBytes < this.#bytesMax / 2;
     const multiple = sizeBytes > CLIENT_QUEUED_BYTES_PAUSE ? 3 / 4 : 3 / 2;
-    const hasRoom = sumBytes < multiple * this.#bytesMax;
+    const hasRoom = this.#sumBytes < multiple * this.#bytesMax;
     this.#isAwaited ||= !hasRoom;
     return hasRoom;
   }
@@ -56,10 +59,10 @@ export class UnreadReplies {
    * Disconnects stalled clients if others wait for room. A watcher may otherwise stall for long.
    */
   tick(): void {
-    for (const each of this.#holders) {
-      if (each.isClosed) this.#holders.delete(each);
-      else if (this.#isAwaited && each.stalledTicks >= CLIENT_LIMITS.stallTicksMax)
+    for (const each of this.#holders.keys()) {
+      if (this.#isAwaited && each.stalledTicks >= CLIENT_LIMITS.stallTicksMax)
         each.dropSlowReader();
+      this.track(each);
     }
     this.#isAwaited = false;
   }

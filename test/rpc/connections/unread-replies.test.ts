@@ -3,7 +3,11 @@
 import t from 'tap';
 import { ConnectionRole, ErrorCode, FrameType } from '../../../include/rpc.ts';
 import { CONNECTION_TICK_MS } from '../../../src/rpc/connections/limits.ts';
-import { findSlowest, type Unread } from '../../../src/rpc/connections/unread-replies.ts';
+import {
+  findSlowest,
+  type Unread,
+  UnreadReplies,
+} from '../../../src/rpc/connections/unread-replies.ts';
 import { CLIENT_HELLO, RawClient } from '../raw-client.ts';
 import { startServer } from '../test-server.ts';
 
@@ -42,4 +46,22 @@ t.test('only one of two stalled clients is disconnected, with SlowReader', async
   clock.advance(CONNECTION_TICK_MS);
   t.equal(clients.filter(({ isClosed }) => isClosed).length, 1);
   t.equal(clients.find(({ isClosed }) => isClosed)?.closeError?.code, ErrorCode.SlowReader);
+});
+
+t.test('a message for many clients looks at each backlog only a few times', async (t) => {
+  const replies = new UnreadReplies(40_000_000);
+  let lookCount = 0;
+  const clients = Array.from({ length: 1_000 }, () => ({
+    bytes: 0,
+    get queuedBytes() {
+      lookCount += 1;
+      return this.bytes;
+    },
+  }));
+  for (const client of clients) if (replies.hasRoom(client, 100_000)) client.bytes = 100_000;
+  t.equal(clients.filter(({ bytes }) => bytes > 0).length, 600);
+  t.ok(lookCount <= 3 * clients.length, `${lookCount} looks`);
+  clients[0].bytes = 1;
+  replies.tick();
+  t.ok(replies.hasRoom(clients.at(-1), 100_000), 'a partial read makes room');
 });
