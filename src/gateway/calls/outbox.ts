@@ -5,9 +5,10 @@
  *
  * In multiples of UNREAD_BYTES_MAX, and without the largest backlog, there is room
  *
- *   up to 1/2    for streams to run ahead of their clients;
+ *   up to 1/2    for streams to run far ahead of their clients;
  *   up to 1      for any message;
- *   up to 3/2    for small messages, and for connections that hold nothing;
+ *   up to 5/4    for small messages;
+ *   up to 3/2    for connections that hold nothing;
  *   always       for a small message on a connection that holds nothing.
  *
  * While work waits, a stream whose client has read nothing for CLIENT_STALL_MAX_MS is ended. The
@@ -28,6 +29,9 @@ const TICK_MS = 1_000;
 
 /** Only a backlog above this fraction of the limit can be exempt as the largest. */
 const LARGE_FRACTION = 1 / 4;
+
+/** Once half of the limit is used, a stream runs ahead by this fraction of what is left. */
+const STREAM_FRACTION = 1 / 32;
 
 /** A holder of unread bytes: an HTTP/2 stream, or the Outbox of a connection without streams. */
 export type Unread = {
@@ -88,15 +92,17 @@ export class Outbox implements Unread {
 
   /** The backlog at which an open-ended stream must pause. */
   get streamBytesMax(): number {
-    return this.all.hasSpare(0) ? STREAM_QUEUED_BYTES_MAX : SMALL_MESSAGE_BYTES;
+    if (this.all.hasSpare(0)) return STREAM_QUEUED_BYTES_MAX;
+    const shareBytes = Math.max(SMALL_MESSAGE_BYTES, this.all.leftBytes * STREAM_FRACTION);
+    return Math.min(STREAM_QUEUED_BYTES_MAX, shareBytes);
   }
 
   /** Returns whether a message may be sent now. */
   hasRoom(sizeBytes: number): boolean {
     const isSmall = sizeBytes <= SMALL_MESSAGE_BYTES;
     const isIdle = this.heldBytes === 0;
-    // Small messages pass the reservations, which slow lists keep for long.
-    if (isSmall) return isIdle || this.all.fits(sizeBytes - this.all.reservedBytes, 3 / 2);
+    // Small messages pass the large reservations, which slow lists keep for long.
+    if (isSmall) return isIdle || this.all.fits(sizeBytes - this.all.reservedBytes, 5 / 4);
     return this.all.fits(sizeBytes, isIdle ? 3 / 2 : 1);
   }
 
@@ -148,6 +154,7 @@ export class Outboxes {
   readonly options: OutboxesOptions;
   /** The memory of all backlogs and reservations. */
   usedBytes = 0;
+  /** The reservations for messages that are not small. */
   reservedBytes = 0;
   readonly #clock: Pick<Clock, 'every' | 'soon'>;
   readonly #bytesMax: number;
@@ -167,6 +174,11 @@ export class Outboxes {
     this.options = options;
     this.#clock = clock;
     this.#bytesMax = options.unreadBytesMax ?? UNREAD_BYTES_MAX;
+  }
+
+  /** What is left of the limit. */
+  get leftBytes(): number {
+    return this.#bytesMax - this.usedBytes;
   }
 
   /** Returns whether a stream may run this much further ahead of its client. */
@@ -255,7 +267,7 @@ export class Outboxes {
     const deltaBytes = isReserved ? claim.sizeBytes : -claim.sizeBytes;
     claim.isReserved = isReserved;
     claim.outbox.heldBytes += deltaBytes;
-    this.reservedBytes += deltaBytes;
+    if (claim.sizeBytes > SMALL_MESSAGE_BYTES) this.reservedBytes += deltaBytes;
     this.charge(deltaBytes);
   }
 

@@ -20,7 +20,6 @@ import { WatchError, type WatchEvents } from '../../../include/client.ts';
 import { NoticeKind } from '../../../include/clients.ts';
 import { type Identity, NO_RANGE_END, type WatchEvent } from '../../../include/kvstore.ts';
 import { ENVELOPE_BYTES } from '../../../include/limits.ts';
-import { SMALL_MESSAGE_BYTES } from '../../../include/memory.ts';
 import { ErrorCode, KvorumError, type ReplyHeader } from '../../../include/rpc.ts';
 import { unpooledCopy } from '../../base/unpooled-copy.ts';
 import { ResumableWatch, type WatchSink } from '../../client/operations/resumable-watch.ts';
@@ -210,7 +209,7 @@ export class ServedWatch implements WatchSink {
 
   /** Returns whether all events were sent. If not, the watch is held before the others. */
   #sendWhileRoom(events: readonly WatchEvent[]): boolean {
-    for (const part of smallParts(events)) {
+    for (const part of partsOf(events, this.#outbox.streamBytesMax)) {
       const sizeBytes = part.reduce((sum, event) => sum + sizeOf(event), 0);
       const isClientBehind = this.#owner.backlog() !== Backlog.Small;
       if (!isClientBehind && this.#outbox.hasRoom(sizeBytes)) {
@@ -263,15 +262,18 @@ export class ServedWatch implements WatchSink {
   }
 }
 
-/** Splits events between revisions, into small messages as far as that is possible. */
-function* smallParts(events: readonly WatchEvent[]): Generator<readonly WatchEvent[]> {
+/** Splits events between revisions, into messages of `bytesMax` as far as that is possible. */
+function* partsOf(
+  events: readonly WatchEvent[],
+  bytesMax: number,
+): Generator<readonly WatchEvent[]> {
   let start = 0;
   let sizeBytes = 0;
   for (const [slot, event] of events.entries()) {
     sizeBytes += sizeOf(event);
     const next = events[slot + 1];
     if (next?.kv.modRevision === event.kv.modRevision) continue;
-    if (next !== undefined && sizeBytes + sizeOf(next) <= SMALL_MESSAGE_BYTES) continue;
+    if (next !== undefined && sizeBytes + sizeOf(next) <= bytesMax) continue;
     yield events.slice(start, slot + 1);
     start = slot + 1;
     sizeBytes = 0;

@@ -38,6 +38,23 @@ t.test('room ends first for large messages to clients that are behind', async (t
   t.strictSame(roomWith(12), [false, false, false, true]);
 });
 
+t.test("one client's small messages leave room for others, and wait their turn", async (t) => {
+  const { open } = start(8);
+  const slow = open(1);
+  while (slow.hasRoom(10_000)) slow.all.charge(10_000);
+  t.ok(open().hasRoom(MIB));
+  let begunCount = 0;
+  for (let count = 0; count < 100; count += 1) slow.reserve(10_000, () => begunCount++);
+  slow.all.charge(-20_000);
+  await nextTick();
+  t.equal(begunCount, 2);
+});
+
+t.test('streams run ahead less and less as the room fills', async (t) => {
+  const aheadKib = [4, 5, 7, 12].map((count) => start(count).open().streamBytesMax / 1024);
+  t.strictSame(aheadKib, [4096, 96, 32, 16]);
+});
+
 t.test('one message of any size fits, and delays no ordinary one', async (t) => {
   const { open, holders, cut } = start(2);
   t.ok(holders[0].hasRoom(100 * MIB));
