@@ -139,11 +139,7 @@ export class Router implements LinkOwner {
     const dispatcher = this.#dispatcher;
     if (dispatcher.sessions.retryInNewSession(call, error)) return;
     if (retryAfterLogin(dispatcher, link, call, error)) return;
-    // etcd's clients repeat neither a rejected write nor a rejected watch.
-    const waitsForSnapshot =
-      error.code === ErrorCode.SnapshotFailed &&
-      (call.write !== undefined || call.timeoutMs === Number.POSITIVE_INFINITY);
-    const isFinal = isOnlyFor(call, link) || (!waitsForSnapshot && this.#nodes.isFinal(error.code));
+    const isFinal = isOnlyFor(call, link) || this.#nodes.isFinal(error.code, call.request);
     if (isFinal || !mayRetry(call, error)) return dispatcher.fail(call, rejectedError(call, error));
     if (error.retry === Retry.Unknown) call.isOutcomeUnknown = true;
     link.recordFailure(error.message, this.clock.nowMs());

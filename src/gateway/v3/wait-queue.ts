@@ -21,13 +21,11 @@ import {
   type TxnOp,
 } from '../../../include/kvstore.ts';
 import {
-  ErrorCode,
   FrameType,
   type RangeReply,
   type ReplyHeader,
   type TxnReply,
 } from '../../../include/rpc.ts';
-import { ignoreCode } from '../../base/errors.ts';
 import { IterableWatch } from '../../client/operations/watcher.ts';
 import {
   deleteRequest,
@@ -137,20 +135,7 @@ function readPredecessor(contender: Contender, own: Claim, call: Call<never>): P
   });
   const success = [{ kind: OpKind.Range, request }];
   const body = { compares: [createdAt(key, createRevision)], success, failure: [] };
-  const { node } = contender;
-  return afterSnapshot(node, () => node.request({ type: FrameType.Txn, body }, admitted(call)));
-}
-
-/** Milliseconds between two reads while the node receives a snapshot. */
-const SNAPSHOT_POLL_MS = 250;
-
-/** Repeats a read while the node receives a snapshot, so that a waiter keeps its place. */
-async function afterSnapshot<T>({ clock }: NodeClient, read: () => Promise<T>): Promise<T> {
-  for (;;) {
-    const reply = await read().catch(ignoreCode(ErrorCode.SnapshotFailed));
-    if (reply !== undefined) return reply;
-    await new Promise<void>((resolve) => void clock.after(SNAPSHOT_POLL_MS, resolve));
-  }
+  return contender.node.request({ type: FrameType.Txn, body }, admitted(call));
 }
 
 /** Returns the caller for a further read of a call that its rate limits have already admitted. */
@@ -188,8 +173,7 @@ export async function readOldest(
   caller: Caller,
 ): Promise<RangeReply> {
   const body = firstByCreation(prefix, { sortOrder: SortOrder.Ascend });
-  const { node } = contender;
-  return afterSnapshot(node, () => node.request({ type: FrameType.Range, body }, caller));
+  return contender.node.request({ type: FrameType.Range, body }, caller);
 }
 
 /** Runs a transaction conditional on a key's create revision. 0 means that the key is absent. */

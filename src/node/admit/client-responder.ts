@@ -169,6 +169,10 @@ export class ClientResponder implements Responder {
       const forwarder = this.forwarderTo(to.leaderId);
       if (forwarder === undefined) return this.redirect(id, to);
       this.audit?.redirected(id);
+      // A member without data knows no users. Only a v3 gateway leaves credentials to the leader.
+      const needsUsers = !this.isGateway || isV2Write(request);
+      if (needsUsers && this.#member.store.applied().index === 0)
+        return this.#writeError(id, ErrorCode.NoLeader, undefined);
       const origin = from ?? this.accounting.callerOf(id)?.connection.address ?? '';
       const wrapped: AsRequest = {
         type: FrameType.As,
@@ -283,6 +287,10 @@ export class ClientResponder implements Responder {
     announceCommit(raft, this.#peerId);
     this.#member.schedulePump();
   }
+}
+
+function isV2Write(request: AsRequest['request']): boolean {
+  return (request.type === FrameType.Once ? request.command : request).type === FrameType.V2Write;
 }
 
 /** Leaves out the fields and alarms that a client of an older release would reject as malformed. */

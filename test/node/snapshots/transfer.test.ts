@@ -8,8 +8,11 @@ import { createRandom } from '../../../src/base/random.ts';
 import { MemberClient } from '../../../src/client/routing/member-client.ts';
 import { OutgoingSnapshots } from '../../../src/node/member/snapshot-sender.ts';
 import { IncomingSnapshots } from '../../../src/node/snapshots/snapshot-receiver.ts';
+import { writeHello } from '../../../src/rpc/codecs/connection.ts';
+import { writeRequest } from '../../../src/rpc/codecs/request.ts';
 import { putOf, rangeOf } from '../../kvstore/store-requests.ts';
 import { ManualClock } from '../../rpc/manual-clock.ts';
+import { CLIENT_HELLO, RawClient } from '../../rpc/raw-client.ts';
 import { until } from '../../wait.ts';
 import { GrowingCluster } from '../growing-cluster.ts';
 
@@ -38,7 +41,7 @@ t.test('failed transfers back off, until the peer reconnects', async (t) => {
 t.test(
   'during a long transfer only a new member serves writes, and turns readers away',
   async (t) => {
-    const cluster = await GrowingCluster.start(t, { electionMs: 60_000 });
+    const cluster = await GrowingCluster.start(t, { electionMs: 60_000, secret: 'gateway' });
     await cluster.add(cluster.client([0]), true);
     await cluster.client([1]).get('key');
     const { member } = cluster.nodes.get(1);
@@ -47,6 +50,7 @@ t.test(
       clock: createSystemClock(),
       random: createRandom(1),
       log: NO_LOG,
+      secret: 'gateway',
       openOwn: cluster.nodes.get(1).openStream,
     });
     t.teardown(() => gateway.close());
@@ -67,6 +71,7 @@ t.test(
     const rejection = { code: ErrorCode.SnapshotFailed, message: /use another member/ };
     await t.rejects(get(false), rejection);
     await t.resolves(get(true));
+    const listed = send(FrameType.MemberList, { serializable: false });
     const events = [];
     const held = put().then(() => events.push('put'));
     const leader = cluster.client([0]);
@@ -76,6 +81,14 @@ t.test(
     const { applied } = member.store;
     member.store.applied = () => ({ ...applied(), index: 0 });
     await held;
+    const native = new RawClient(cluster.nodes.get(1).openStream());
+    t.teardown(() => native.close());
+    native.write((writer) => writeHello(writer, CLIENT_HELLO));
+    native.write((writer) =>
+      writeRequest(writer, 1, { type: FrameType.Put, body: putOf('a', 'b') }),
+    );
+    await native.heard(2);
+    t.equal(native.lastError?.code, ErrorCode.NoLeader, "it cannot know a native client's user");
     member.store.applied = applied;
     await t.rejects(get(true), rejection, 'a local read would miss that write');
     await t.resolves(cluster.client([1, 0]).get('key'), 'a native client fails over');
@@ -83,6 +96,7 @@ t.test(
     await t.rejects(receiver.onEnd({ bytes: 0 }), 'the snapshot is incomplete');
     delete member.receive;
     delete member.cluster.membership.record;
+    await t.resolves(listed, 'other requests have waited');
     await t.resolves(put());
     for (const serializable of [true, false]) await t.resolves(get(serializable));
   },
