@@ -222,7 +222,7 @@ export type ClientEvent =
 
 /** Options for a compaction (etcd CompactionRequest). */
 export type CompactOptions = CallOptions & {
-  /** Respond only after the responding node has physically removed the data. */
+  /** Respond after the node has removed the data that no list needs. */
   readonly physical?: boolean;
 };
 

@@ -30,6 +30,7 @@ export const ErrorCode = {
   AlreadyConnected: 13,
   TlsExpected: 14,
   CertificateRefused: 15,
+  ReplicaVacant: 16,
   // Rejected requests, with etcd's messages.
   KeyEmpty: 32,
   KeyTooLong: 33,

@@ -30,6 +30,7 @@ const DESCRIPTIONS: Record<ErrorInfo['name'], readonly [retry: Retry, text: stri
   AlreadyConnected: [Safe, 'this node is already connected'],
   TlsExpected: [Never, 'this port requires TLS: connect with https://'],
   CertificateRefused: [Never, 'the certificate was rejected'],
+  ReplicaVacant: [Never, 'the replica knows of no cluster'],
   KeyEmpty: [Never, 'etcdserver: key is not provided'],
   KeyTooLong: [Never, `kvorum: key exceeds the limit of ${KEY_BYTES_MAX} bytes`],
   RequestTooLarge: [Never, 'etcdserver: request is too large'],

@@ -59,6 +59,8 @@ const FEATURES = {
   'partial-leases': 9,
   /** A member applies `--strict-reconfig-check`, and its status says if that is turned off. */
   'reconfiguration-check': 9,
+  /** A vacant replica answers a probe with ReplicaVacant. */
+  'vacant-code': 10,
 };
 
 /** Something that a protocol version added: a named feature, or a frame or entry type. */

@@ -270,6 +270,7 @@ export const GRPC_CODES: ReadonlyMap<ErrorCode, GrpcCode> = new Map<ErrorCode, G
   [ErrorCode.AlreadyConnected, GrpcCode.Unavailable],
   [ErrorCode.TlsExpected, GrpcCode.Unavailable],
   [ErrorCode.CertificateRefused, GrpcCode.Unavailable],
+  [ErrorCode.ReplicaVacant, GrpcCode.Unavailable],
   [ErrorCode.ChangeUnderWay, GrpcCode.Unavailable],
   [ErrorCode.ClusterTooOld, GrpcCode.FailedPrecondition],
   [ErrorCode.CorruptCluster, GrpcCode.DataLoss],

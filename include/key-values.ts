@@ -164,7 +164,7 @@ export type DeleteRangeResult = {
 /** Makes all revisions below `revision` unreadable (etcd CompactionRequest). */
 export type CompactRequest = {
   readonly revision: number;
-  /** Respond only after this member has physically removed the data. */
+  /** Respond only after this member has removed the data that no list in progress needs. */
   readonly physical: boolean;
 };
 

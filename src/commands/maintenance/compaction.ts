@@ -11,7 +11,7 @@ export const command: Command = defineCommand({
   flags: {
     physical: {
       type: 'boolean',
-      describe: 'wait until the compacted revisions are removed from the store',
+      describe: 'wait until the revisions are removed, unless a list needs them',
     },
   },
   json: 'messages',

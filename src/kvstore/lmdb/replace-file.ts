@@ -14,7 +14,7 @@ const REFUSAL_CODES: readonly unknown[] = ['ENOSPC', 'EDQUOT', 'ENOENT', 'EACCES
  * Renames a synced store file that is not open over the one at `to`. Its lock file moves with it,
  * so opening it needs no free space, and the old file's readers keep a lock file of their own.
  *
- * @param retry applies once the file is replaced, when there is no way back
+ * @param retry applies to the steps after the rename, which cannot be undone
  * @param onChanged called once the old file may have been replaced, even if this then rejects
  */
 export function replaceStoreFile(

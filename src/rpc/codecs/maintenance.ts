@@ -14,7 +14,7 @@ import { listAlarms, reportAlarms } from '../../base/alarms.ts';
 import * as f from './fields.ts';
 
 export const COMPACT = f.record({
-  physical: f.flag('physical', 'Reply only after the data has been removed'),
+  physical: f.flag('physical', 'Reply after removing the data that no hold needs'),
   revision: f.i64('revision', 'Older revisions become unreadable'),
 });
 

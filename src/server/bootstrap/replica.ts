@@ -36,7 +36,7 @@ export async function findReplicaIdentity(
   const others = bootstrap.replicas.filter((_, ordinal) => ordinal !== bootstrap.ordinal);
   const [own] = advertisePeerUrls;
   const stored = readReplicaState(dataDir);
-  const respond: RespondToProbe = (observations) => probeResponse(own, stored, observations);
+  const respond: RespondToProbe = (...probe) => probeResponse(own, stored, ...probe);
   let wait = '';
   const port = await openVacantPort([memberAddress(own)], tls, respond, () => wait);
   try {
