@@ -105,7 +105,7 @@ function handleLogMismatch(raft: Raft, progress: Progress, message: CoreMessage)
   progress.isProbeSent = true;
   if (sumsFrom > 0) {
     // It could not compare this leader's sum, and may have differed only from an earlier leader.
-    progress.sumsFrom = sumsFrom;
+    progress.sumsFrom = Math.min(sumsFrom, commitIndex); // The reply cannot ask for 0.
     return;
   }
   progress.differs = true;

@@ -214,9 +214,13 @@ t.test('it recovers without a snapshot if its committed entries match', async (t
 });
 
 t.test('a sum that starts after its commit index does not count against the leader', async (t) => {
-  for (const hasOlderSums of [true, false]) {
+  for (const [hasOlderSums, commitIndex] of [
+    [true, 80],
+    [true, 0],
+    [false, 80],
+  ]) {
     const follower = start(2, forked(1, 100));
-    follower.log.commitIndex = 80;
+    follower.log.commitIndex = commitIndex;
     follower.isContradicted = true;
     const raft = leader(hasOlderSums ? ENTRIES : ENTRIES.slice(85));
     let wantsSnapshot = false;
