@@ -8,7 +8,7 @@
  *   up to 1/2    for streams to run far ahead of their clients;
  *   up to 1      for any message;
  *   up to 5/4    for small messages;
- *   up to 3/2    for connections that hold nothing;
+ *   up to 3/2    for those on connections that hold little, and for connections that hold nothing;
  *   always       for a small message on a connection that holds nothing.
  *
  * While work waits, a stream whose client has read nothing for CLIENT_STALL_MAX_MS is ended. The
@@ -101,9 +101,10 @@ export class Outbox implements Unread {
   hasRoom(sizeBytes: number): boolean {
     const isSmall = sizeBytes <= SMALL_MESSAGE_BYTES;
     const isIdle = this.heldBytes === 0;
+    if (!isSmall) return this.all.fits(sizeBytes, isIdle ? 3 / 2 : 1);
+    const multiple = this.heldBytes > STREAM_QUEUED_BYTES_MAX ? 5 / 4 : 3 / 2;
     // Small messages pass the large reservations, which slow lists keep for long.
-    if (isSmall) return isIdle || this.all.fits(sizeBytes - this.all.reservedBytes, 5 / 4);
-    return this.all.fits(sizeBytes, isIdle ? 3 / 2 : 1);
+    return isIdle || this.all.fits(sizeBytes - this.all.reservedBytes, multiple);
   }
 
   /**

@@ -35,17 +35,21 @@ t.test('room ends first for large messages to clients that are behind', async (t
   };
   t.strictSame(roomWith(7), [true, true, true, true]);
   t.strictSame(roomWith(8), [false, true, true, true]);
+  t.strictSame(roomWith(11), [false, true, true, true]);
   t.strictSame(roomWith(12), [false, false, false, true]);
 });
 
 t.test("one client's small messages leave room for others, and wait their turn", async (t) => {
-  const { open } = start(8);
-  const slow = open(1);
-  while (slow.hasRoom(10_000)) slow.all.charge(10_000);
+  const { all, open } = start(0);
+  const slow = open();
+  while (slow.hasRoom(10_000)) {
+    all.changed({ outbox: slow, queuedBytes: 10_000 }, 10_000);
+    all.charge(10_000);
+  }
   t.ok(open().hasRoom(MIB));
   let begunCount = 0;
   for (let count = 0; count < 100; count += 1) slow.reserve(10_000, () => begunCount++);
-  slow.all.charge(-20_000);
+  all.charge(-20_000);
   await nextTick();
   t.equal(begunCount, 2);
 });
