@@ -5,20 +5,20 @@
  * initial copy, the destination therefore matches the source at some revision. Every write sets a
  * key's final state and is idempotent, so a write with an unknown outcome is simply retried.
  *
- * One watch, opened before the copy, delivers every change. It resumes only from a revision that
- * the source has confirmed. If it cannot, or if either cluster's history ends, the mirror stops.
+ * A watch, opened before the copy, delivers the changes. The mirror stops if a compaction has
+ * removed a change that the destination lacks, or if either cluster's history ends.
  */
 
-import type { Client, OperatorClient, Watcher } from '../../../../include/client.ts';
+import type { Client, OperatorClient } from '../../../../include/client.ts';
 import { ErrorCode } from '../../../../include/errors.ts';
 import { EventKind, type KeyValue, type WatchEvent } from '../../../../include/kvstore.ts';
 import { hasCode, messageOf } from '../../../base/errors.ts';
 import { keyAfter } from '../../../base/key-prefix.ts';
-import { pause } from '../../../client/operations/retry.ts';
 import { rangeRequest } from '../../../client/requests/key-requests.ts';
 import { CommandError, ExitCode } from '../../line/errors.ts';
 import { inOneHistory } from '../../line/one-history.ts';
 import { checkEndState, freeingSpace, shrinking } from './fit-quotas.ts';
+import { followPrefix } from './follow-prefix.ts';
 import { patientPages } from './patient-pages.ts';
 import { retryTransient } from './retry.ts';
 import {
@@ -46,9 +46,6 @@ export type MirrorOptions = {
   readonly onWarning: (text: string) => void;
 };
 
-/** Milliseconds between two progress requests, which keep a quiet watch ahead of compactions. */
-const PROGRESS_MS = 250;
-
 /** The errors after which the destination may lack a change, or have one that the source lost. */
 const DIVERGED = [ErrorCode.Compacted, ErrorCode.ClusterRestored, ErrorCode.ClusterMismatch];
 
@@ -68,6 +65,8 @@ export class Mirror {
   #batch: WriteBatch;
   /** The revision that the copy reads; 0 for the latest, once that one has been compacted. */
   #readRevision = 0;
+  /** The highest mod revision that the copy has read. */
+  #copiedRevision = 0;
 
   constructor(options: MirrorOptions) {
     this.#options = options;
@@ -87,24 +86,19 @@ export class Mirror {
   }
 
   async #copyAndFollow(signal: AbortSignal): Promise<void> {
-    const { source, prefix, startRevision: given } = this.#options;
+    const { source, prefix, startRevision: given, onWarning } = this.#options;
     // This also reports an unavailable source, for which the watch would wait in silence.
     const { revision } = await this.#retry('source', signal, () =>
       source.range(prefix, { prefix: true, limit: 1, keysOnly: true, uncounted: true }),
     );
     this.#readRevision = revision;
     const startRevision = given > 0 ? given : revision + 1;
-    const watcher = source.watch(prefix, { prefix: true, startRevision, signal });
-    const finished = new AbortController();
-    try {
-      await watcher.created.finally(() => signal.throwIfAborted());
-      requestProgress(source, watcher, finished.signal).catch(() => {});
+    const retrying = { serverName: 'the source', signal, onWarning };
+    const copy = async (): Promise<number> => {
       if (given <= 0) await this.#copyAll(signal);
-      await this.#follow(watcher, signal);
-    } finally {
-      finished.abort();
-      await watcher.close();
-    }
+      return this.#copiedRevision;
+    };
+    await this.#follow(followPrefix(source, prefix, startRevision, retrying, copy), signal);
   }
 
   /** Makes the initial copy, unless a quota would stop the mirror. */
@@ -128,7 +122,10 @@ export class Mirror {
       const options = { rangeEnd, revision: this.#readRevision, signal };
       try {
         for await (const { kvs } of patientPages(source, last ? keyAfter(last) : first, options)) {
-          for (const { key, value } of kvs) yield { key: this.#keyOf(key), value };
+          for (const { key, value, modRevision } of kvs) {
+            this.#copiedRevision = Math.max(this.#copiedRevision, modRevision);
+            yield { key: this.#keyOf(key), value };
+          }
           last = kvs.at(-1)?.key ?? last;
         }
         return;
@@ -149,8 +146,8 @@ export class Mirror {
     return this.writtenCount - before;
   }
 
-  async #follow(watcher: Watcher, signal: AbortSignal): Promise<void> {
-    for await (const { events } of watcher) {
+  async #follow(batches: AsyncIterable<readonly WatchEvent[]>, signal: AbortSignal): Promise<void> {
+    for await (const events of batches) {
       for (const revision of groupByRevision(events)) {
         await this.#add(
           revision.map((event) => this.#writeOf(event)),
@@ -203,18 +200,6 @@ export class Mirror {
   #keyOf(key: Buffer): Buffer {
     const { prefix, destinationPrefix } = this.#options;
     return Buffer.concat([destinationPrefix, key.subarray(prefix.length)]);
-  }
-}
-
-/** Runs until `signal` aborts. The watch's iterator reports any error that lasts. */
-async function requestProgress(
-  source: Client,
-  watcher: Watcher,
-  signal: AbortSignal,
-): Promise<never> {
-  for (;;) {
-    await watcher.progress().catch(() => {});
-    await pause(source, PROGRESS_MS, signal);
   }
 }
 

@@ -2,7 +2,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import t, { type Test } from 'tap';
-import { PAGE_BYTES } from '../../../../include/client.ts';
+import { PAGE_BYTES, WatchError } from '../../../../include/client.ts';
 import { connect } from '../../../../src/client/connect.ts';
 import { Mirror } from '../../../../src/commands/backups/transfer/mirror.ts';
 import { connectPartitionable } from '../../../client/library-cluster.ts';
@@ -20,33 +20,21 @@ async function compact(): Promise<number> {
   return revision;
 }
 
-/** Mirrors the keys a to e, which take a page each. */
-async function startMirror(t: Test, beforeFirstWrite = async (_from) => {}) {
+/** Mirrors the keys a to e, which take a page each. `before[key]` runs before its first write. */
+async function startMirror(t: Test, before = {}, wrapWatch = (watcher) => watcher) {
   const [from, to] = ['from', 'to'].map((side) => cluster.client.text(`${t.name}/${side}/`));
   for (const key of 'abcde') await from.put(key, key.repeat(PAGE_BYTES));
   const { client, partition, heal } = connectPartitionable(t, cluster);
-  let confirmed = 0;
-  const watch = (key, options) => {
-    const watcher = client.watch(key, options);
-    const progress = async () => (confirmed = await watcher.progress());
-    const { created } = watcher;
-    return {
-      created,
-      progress,
-      close: () => watcher.close(),
-      [Symbol.asyncIterator]: () => watcher[Symbol.asyncIterator](),
-    };
-  };
-  let before: Promise<void> | undefined;
   const txn = async (request) => {
-    before ??= beforeFirstWrite(from);
-    await before;
+    const key = String(request.then[0].put).at(-1)!;
+    await before[key]?.(from);
+    delete before[key];
     return destination.txn(request);
   };
   const stop = new AbortController();
   t.teardown(() => stop.abort());
   const ended = new Mirror({
-    source: { ...client, watch },
+    source: { ...client, watch: (key, options) => wrapWatch(client.watch(key, options)) },
     destination: { ...destination, txn },
     prefix: Buffer.from(from.at('').key),
     destinationPrefix: Buffer.from(to.at('').key),
@@ -59,23 +47,27 @@ async function startMirror(t: Test, beforeFirstWrite = async (_from) => {}) {
   const equalled = () => Promise.race([ended, until(isEqual)]);
   await Promise.race([ended, until(() => to.get('c'))]);
   await equalled();
-  return { from, partition, heal, ended, equalled, confirmed: () => confirmed };
+  return { from, partition, heal, ended, equalled };
 }
 
-t.test('a quiet mirror resumes from the revision that the source has confirmed', async (t) => {
-  const { from, partition, heal, equalled, confirmed } = await startMirror(t);
-  const revision = await compact();
-  await until(() => confirmed() >= revision);
-  partition();
-  await from.put('f', '1');
-  heal();
-  await t.resolves(equalled());
+t.test('it continues if only other keys changed while it was disconnected', async (t) => {
+  const { from, partition, heal, equalled } = await startMirror(t);
+  await from.delete('a');
+  await from.put('b', '2');
+  await equalled();
+  for (const key of 'fg') {
+    partition();
+    await compact();
+    await from.put(key, '1');
+    heal();
+    await t.resolves(equalled());
+  }
 });
 
 const MISSED = {
   put: (from) => from.put('a', '3'),
   deletion: (from) => from.delete('a'),
-  'key that came and went': (from) => from.put('z', '1').then(() => from.delete('z')),
+  replacement: (from) => from.put('z', '1').then(() => from.delete('a')),
 };
 
 for (const [name, missed] of Object.entries(MISSED)) {
@@ -95,5 +87,20 @@ t.test('the first copy outlasts a compaction, and misses no change', async (t) =
     for (const key of 'bdf') await from.put(key, 'new');
     await compact();
   };
-  await t.resolves(startMirror(t, change));
+  await t.resolves(startMirror(t, { a: change }));
+});
+
+t.test('it stops if it copied a key whose creation and deletion its watch missed', async (t) => {
+  const before = {
+    a: (from) => from.put('z', '1').then(compact),
+    e: (from) => from.delete('z'),
+  };
+  let watchCount = 0;
+  const next = async () => Promise.reject(new WatchError(await compact()));
+  const loseFirst = (watcher) =>
+    watchCount++ > 0
+      ? watcher
+      : Object.assign(watcher, { [Symbol.asyncIterator]: () => ({ next }) });
+  const ended = startMirror(t, before, loseFirst).then((mirror) => mirror.ended);
+  await t.rejects(ended, /delete the mirrored keys/);
 });
