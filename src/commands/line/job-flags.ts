@@ -13,7 +13,7 @@ export type TypedLine = { readonly words: readonly string[]; readonly flags: Fla
 /**
  * Returns a warning if such flags are taken from the job. Scripts rely on `lock NAME JOB --ttl 5`.
  * @param place the position of the job's name among the words that are not flags
- * @throws UsageError for a flag that etcdctl refuses too
+ * @throws UsageError for an unknown flag or an invalid value
  */
 export function checkJobFlags(
   { words: line, flags: removed }: TypedLine,
@@ -27,11 +27,10 @@ export function checkJobFlags(
   const start = own.findIndex((word, at) => word === program && programIn(own.slice(0, at + 1)));
   if (start < 0) return undefined;
   const job = own.slice(start);
-  const { verbose: _, ...shared } = flags;
-  const parsed = parseLine(job, shared);
+  const parsed = parseLine(job, flags);
   const remedy = `to pass flags to ${program}, put -- before it`;
   try {
-    readValues(parsed, shared);
+    readValues(parsed, flags);
   } catch (error) {
     throw error instanceof UsageError
       ? new UsageError(`${error.message}\nHint: ${remedy}`, error.unknown)

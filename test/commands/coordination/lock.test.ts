@@ -107,7 +107,7 @@ t.test('without --, a flag after the job is refused, or taken with a warning', a
   const { run, endpoint } = await startOneNode(t);
   const locks = ['lock echo', `etcdctl --endpoints ${endpoint} lock echo`];
   for (const line of [...locks, 'service register a --port 1', 'v2 exec-watch /a']) {
-    for (const flag of ['-v', '--verbose', '-x', '-w']) {
+    for (const flag of ['-x', '-w']) {
       const refusal = { exitCode: 1, out: /^$/, err: /to pass flags to echo, put -- before it/ };
       t.match(await run(`${line} echo a ${flag}`), refusal, `${line} ${flag}`);
     }
@@ -116,6 +116,9 @@ t.test('without --, a flag after the job is refused, or taken with a warning', a
     t.hasStrict(await run(`${line} -v --ttl 5 echo a -1`), { out: 'a -1\n', err: '' });
     t.hasStrict(await run(`${line} -- echo a -v`), { out: 'a -v\n', err: '' });
     t.match(await run(`${line} echo a --ttl 5`), { out: /^a\n$/, err: /takes --ttl.*put --/ });
+  }
+  for (const line of [...locks, 'service register a --port 1']) {
+    t.match(await run(`${line} echo a -v`), { exitCode: 0, out: /^a\n$/, err: /takes --verbose/ });
   }
   t.match(await run(`${locks[1]} echo a --debug`), { exitCode: 0, err: /takes --debug/ });
 });
