@@ -164,7 +164,7 @@ export type Collection<T> = {
    * `ttlSeconds` apply only when the key is created.
    *
    * Pass `raw` if a schema alters the stored JSON. Without it, `update` must guess how to undo the
-   * schema, and may call `change` up to three times per attempt. The last call's result is stored.
+   * schema, and may call `change` twice per attempt. The first call's result is stored.
    */
   readonly update: (
     key: string,

@@ -199,7 +199,7 @@ t.test('copies keep hidden fields in frozen values, beside instances and in maps
   t.equal(await updated(`{"a":${A}}`, ({ a }) => ({ c: { ...a } }), byName), `{"c":${A}}`);
 });
 
-t.test('the function runs again only for possible copies, and its last run counts', async (t) => {
+t.test('the function runs again only for possible copies, and its first run counts', async (t) => {
   type Routes = z.infer<typeof ROUTES>;
   const runsOf = async (text: string, change: (old: Routes) => Routes): Promise<number> => {
     const received: Routes[] = [];
@@ -224,7 +224,7 @@ t.test('the function runs again only for possible copies, and its last run count
   };
   t.equal(
     await updated(`[${A}]`, renew, ROUTES),
-    `[{"id":"${ids.at(-1)}","n":1,"x":1},{"id":"${ids.at(-1)}","n":1}]`,
+    `[{"id":"${ids[0]}","n":1,"x":1},{"id":"${ids[0]}","n":1}]`,
   );
 });
 
@@ -262,19 +262,13 @@ t.test('defaults, dates and idempotent transforms cause no second call', async (
   );
 });
 
-t.test('a sliding window stores the last result, unless that repeats the second', async (t) => {
+t.test('a window that slides between the two calls stores the first result', async (t) => {
   const text = '[{"id":"a","n":1,"x":1},{"id":"b","n":2,"x":2},{"id":"c","n":3,"x":3}]';
-  const slideAt = (times) => (old) => {
-    const now = times.shift();
-    return [...old.filter(({ n }) => now - n < 4), { id: 'a', n: now }];
-  };
+  let now = 4;
+  const slide = (old) => [...old.filter(({ n }) => now - n < 3), { id: 'a', n: now++ }];
   t.equal(
-    await updated(text, slideAt([5, 6, 6.5]), ROUTES),
-    '[{"id":"c","n":3,"x":3},{"id":"a","n":6.5}]',
-  );
-  t.equal(
-    await updated(text, slideAt([5, 6, 6]), ROUTES),
-    '[{"id":"b","n":2,"x":2},{"id":"c","n":3,"x":3},{"id":"a","n":5}]',
+    await updated(text, slide, ROUTES),
+    '[{"id":"b","n":2,"x":2},{"id":"c","n":3,"x":3},{"id":"a","n":4}]',
   );
 });
 
@@ -321,15 +315,11 @@ t.test('a function with side effects loses no write, and stores no mark', async 
     `[${B},{"id":"c","n":1}]`,
   );
 
-  const tokens = ['c'];
-  const redeem = (old) => [old[1], { id: tokens.pop() ?? assert.fail(), n: 1 }];
-  t.equal(await updated(`[${A},${B}]`, redeem, ROUTES), `[${B},{"id":"c","n":1}]`);
-
   let calls = 0;
   const [patch, received] = [{}, [] as object[]];
   const assign = (old) =>
     received.push(...old) && [Object.assign(patch, old[0], { n: 2 + calls++ })];
-  t.equal(await updated(`[${A}]`, assign, ROUTES), '[{"id":"a","n":4,"x":1}]');
+  t.equal(await updated(`[${A}]`, assign, ROUTES), '[{"id":"a","n":2,"x":1}]');
   t.notMatch(JSON.stringify([patch, received]), /kvorum/);
 
   const buffered = [5];
@@ -451,4 +441,15 @@ t.test('an exchange that a hidden field would undo is stored without it', async 
 t.test('an error of the function reaches the caller as it is', async (t) => {
   const error = new RangeError('mine');
   t.equal(await updated('1', () => Promise.reject(error)).catch((thrown) => thrown), error);
+});
+
+t.test('a function that takes from a queue stores what it took first', async (t) => {
+  const queue = [{ id: 'c', n: 1 }];
+  const take = (old) => [{ ...old[0] }, queue.shift()];
+  t.equal(await updated(`[${A}]`, take, ROUTES), `[${A},{"id":"c","n":1}]`);
+
+  const amounts = [10];
+  let serial = 0;
+  const flush = ([first]) => [{ ...first }, { id: `s${serial++}`, n: amounts.pop() ?? 0 }];
+  t.equal(await updated(`[${A}]`, flush, ROUTES), `[${A},{"id":"s0","n":10}]`);
 });

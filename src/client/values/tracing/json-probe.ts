@@ -115,24 +115,17 @@ export function losesFields(found: Survey, { kept }: Merged, part: NewPart): boo
   return part.place === NO_BASE && ownersOf(found, part).some(isLost);
 }
 
-/** What a probe has shown. */
-export type Probed = {
-  /** The function's result, without the marks. */
-  readonly result: unknown;
-  /**
-   * Returns the base that a part of `next`, another call's result, was copied from: NO_BASE if
-   * none, undefined if the calls disagree.
-   */
-  readonly originOf: (part: NewPart, next: unknown) => Base | undefined;
-};
-
-/** Runs `change` on `fresh`, with marks. */
+/**
+ * Runs `change` on `fresh`, with marks. The returned function gives the base that a part of
+ * `next`, the first result, was copied from: NO_BASE if none, undefined if the runs disagree.
+ */
 export async function probe<T>(
   found: Survey,
   root: Base,
   fresh: T,
   change: (current: T) => Promise<T>,
-): Promise<Probed> {
+  next: T,
+): Promise<(part: NewPart) => Base | undefined> {
   // A frozen object takes no mark, and the copy of an instance lacks its private fields.
   let isFrozen = false;
   const thawed = deepCopy(fresh, (copy, original) => {
@@ -169,7 +162,7 @@ export async function probe<T>(
   for (const [at, [object]] of objects.entries())
     Reflect.deleteProperty(Object(object), `${MARK}${at}`);
 
-  const originOf: Probed['originOf'] = (part, next) => {
+  return (part) => {
     if (!isObject(part)) return NO_BASE;
     const own = part.value as JsonRecord;
     const twin = twinOf(part.path, result, next);
@@ -177,7 +170,6 @@ export async function probe<T>(
     if (origin && !other && agrees(own, twin as JsonRecord, origin)) return origin;
     return literals.has(storedFieldsOf(found, own)) ? NO_BASE : undefined;
   };
-  return { result, originOf };
 }
 
 /** Identifies a value together with the name of the field that holds it or its list. */

@@ -6,8 +6,8 @@
  * present results. The remedy for a wrong guess is the option `raw` (../exact-update.ts).
  *
  * If writing a new object as it stands could damage data, a second call of the function shows its
- * origin (json-probe.ts). The stored result is that of the last call. Marks may have distorted the
- * second result, so a third call follows if it differs from the first.
+ * origin (json-probe.ts). The first result is stored, because a function that empties a buffer
+ * cannot repeat its work.
  */
 
 import { numbersIn, parseSource, type Source } from '../json-source.ts';
@@ -51,7 +51,6 @@ import {
   losesFields,
   mayHaveCopies,
   mayLoseReplaced,
-  type Probed,
   probe,
   type Survey,
   survey,
@@ -90,62 +89,31 @@ const INVALID = Symbol('invalid');
 /** The clock may advance during a read, so its values can turn out to be generated in two steps. */
 const RETRIES_MAX = 2;
 
-/** What the calls of one attempt share. */
-type Tracing<T> = JsonUpdate<T> & {
-  readonly root: Base;
-  readonly onGuess: () => void;
-  probed?: Probed;
-};
-
-/** The result of a call, its text, and the number of its parts that replace no stored one. */
-type Outcome<T> = { readonly value: T; readonly text: string; readonly addedCount: number };
-
 /**
  * Returns the result of the function, and the text to store.
  * @param onGuess called if the text depends on a guess about what the schema has done
  */
 export async function updateByTracing<T>(
-  attempt: JsonUpdate<T>,
+  { source, read, parse, change }: JsonUpdate<T>,
   onGuess: () => void,
 ): Promise<{ value: T; text: string }> {
-  const { source, read, parse } = attempt;
   // The application may modify its value in place, and two reads may share the inside of a default.
   let root = await baseOf(source, deepCopy(read), parse);
   const current = await parse(source.text);
   if (hasMoved(root, current)) root = await baseOf(source, copyApart(current, root.value), parse);
-  const tracing: Tracing<T> = { ...attempt, root, onGuess };
-  const first = await call(tracing, current);
-  if (!tracing.probed || isSameValue(tracing.probed.result, first.value)) return first;
-  const fresh = await parse(source.text);
-  const given = hasMoved(root, fresh) ? (copyApart(root.value, fresh) as T) : fresh;
-  // A function that empties a buffer or uses up a token cannot repeat its work.
-  let hasThrown = false;
-  const change = (value: T): Promise<T> =>
-    attempt.change(value).catch(() => {
-      hasThrown = true;
-      return value;
-    });
-  const last = await call({ ...tracing, change }, given);
-  const isSpent = isSameValue(last.value, tracing.probed.result);
-  return hasThrown || isSpent || last.addedCount < first.addedCount ? first : last;
-}
-
-async function call<T>(tracing: Tracing<T>, current: T): Promise<Outcome<T>> {
-  const { source, root, parse, change, onGuess } = tracing;
   const origins = traceOrigins(root, current);
   const received = deepCopy(current);
   let value: T = await change(current);
   const known = { origins, traced: new Map<string, Base>(), digits: roundedIntegers(source) };
   if (value === current) {
     const { text, error } = mergeJson(known, root, value, 'none');
-    if (text === source.text && error === undefined) return { value, text, addedCount: 0 };
+    if (text === source.text && error === undefined) return { value, text };
   }
   if (!isPartOf(root.value, JSON.parse(source.text))) onGuess();
 
   const [found, readAsPut] = [survey(root, known.digits), await readBack(parse, value)];
   const update: Update = { ...known, parse, root, found, received, next: value, readAsPut };
   let draft = await draftOf(update);
-  const addedCount = draft.merged.newParts.filter(({ place }) => place === NO_BASE).length;
   let damaged = await damagedParts(update, draft);
   const hasDamage = damaged.length > 0 || mayLoseReplaced(found, draft.merged);
   if (mayHaveCopies(found, draft.merged, hasDamage)) {
@@ -156,10 +124,9 @@ async function call<T>(tracing: Tracing<T>, current: T): Promise<Outcome<T>> {
     });
     update.next = next;
     const { newParts } = mergeJson(update, root, next, 'none');
-    tracing.probed ??= await probe(found, root, await parse(source.text), change);
-    const { originOf } = tracing.probed;
+    const originOf = await probe(found, root, await parse(source.text), change, next);
     const untraced = newParts.filter((part) => {
-      const origin = originOf(part, next);
+      const origin = originOf(part);
       if (origin && origin !== NO_BASE) update.traced.set(JSON.stringify(part.path), origin);
       return origin === undefined;
     });
@@ -169,7 +136,7 @@ async function call<T>(tracing: Tracing<T>, current: T): Promise<Outcome<T>> {
     damaged = await damagedParts(update, draft);
   }
   refuse(damaged.find((part) => isDoubtful(update, draft, part)));
-  return { value, text: await textOf(update, draft), addedCount };
+  return { value, text: await textOf(update, draft) };
 }
 
 /** Returns the digits of the integers above 2^53, by the number that JavaScript rounds them to. */
