@@ -120,3 +120,13 @@ export async function updateRaw(client: ConnectedClient): Promise<void> {
   // @ts-expect-error: the function receives and returns the input
   await routes.update('a', output, { raw: true });
 }
+
+export async function callIndirectly(client: ConnectedClient): Promise<void> {
+  const flags = client.json('flags/', { schema: Flag });
+  const input = { level: 'low' } as const;
+  await flags.put.bind(flags)('a', input);
+  const invoke = <A extends unknown[], R>(run: (...args: A) => R, ...args: A): R => run(...args);
+  await invoke(flags.put, 'a', input);
+  const wrap = <A extends unknown[], R>(run: (...args: A) => R): ((...args: A) => R) => run;
+  await wrap(flags.put)('a', input);
+}
