@@ -95,7 +95,8 @@ export async function applyChange<T>(
 }
 
 function isReadUnchanged<T>({ source, read }: JsonUpdate<T>): boolean {
-  const isRounded = numbersIn(source).some((text) => losesDigits(text));
+  // JavaScript writes an integer of 22 digits with an exponent, which others read as a float.
+  const isRounded = numbersIn(source).some((text) => losesDigits(text) || /^-?\d{22}/.test(text));
   return !isRounded && isDeepStrictEqual(read, JSON.parse(source.text));
 }
 

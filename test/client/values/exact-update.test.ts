@@ -104,3 +104,8 @@ t.test('only a guess causes a warning, once per collection', async (t) => {
     ['a/', 'b/'].map((prefix) => [prefix, 'KVORUM_UPDATE_GUESSES']),
   );
 });
+
+t.test('a round integer in a copied item gets no exponent', async (t) => {
+  const item = `{"wei":${10n ** 21n}}`;
+  t.equal(await updated(`[${item}]`, ([old]) => [{ ...old }, 1], undefined), `[${item},1]`);
+});
