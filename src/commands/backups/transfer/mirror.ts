@@ -1,9 +1,9 @@
 /**
  * Copies the keys under a prefix from one cluster to another, then replicates their changes.
  *
- * Changes are written in order, and a revision stays in one transaction if it fits. After the
- * initial copy, the destination therefore matches the source at some revision. Every write sets a
- * key's final state and is idempotent, so a write with an unknown outcome is simply retried.
+ * Changes are written in order, and a revision stays in one transaction if it fits. Once the watch
+ * has caught up with the initial copy, the destination therefore matches the source at some
+ * revision. Every write sets a key's final state, so one with an unknown outcome is simply retried.
  *
  * A watch, opened before the copy, delivers the changes. The mirror stops if a compaction has
  * removed a change that the destination lacks, or if either cluster's history ends.
