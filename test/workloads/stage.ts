@@ -101,8 +101,9 @@ async function openLink(port, rate, onEnd) {
       setTimeout(() => far.resume(), (1_000 * chunk.length) / link.rate).unref();
     });
   });
-  onEnd(() => server.close());
   await once(server.listen(0, '127.0.0.1'), 'listening');
   link.endpoint = `127.0.0.1:${server.address().port}`;
+  // A workload may outlive its killed member, and a server closes only once it listens.
+  onEnd(() => server.close());
   return link;
 }
