@@ -448,6 +448,10 @@ t.test('a function that takes from a queue stores what it took first', async (t)
   const take = (old) => [{ ...old[0] }, queue.shift()];
   t.equal(await updated(`[${A}]`, take, ROUTES), `[${A},{"id":"c","n":1}]`);
 
+  const tokens = ['c'];
+  const redeem = (old) => [old[1], { id: tokens.pop() ?? assert.fail(), n: 1 }];
+  t.equal(await updated(`[${A},${B}]`, redeem, ROUTES), `[${B},{"id":"c","n":1}]`);
+
   const amounts = [10];
   let serial = 0;
   const flush = ([first]) => [{ ...first }, { id: `s${serial++}`, n: amounts.pop() ?? 0 }];

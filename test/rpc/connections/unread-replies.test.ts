@@ -48,7 +48,7 @@ t.test('only one of two stalled clients is disconnected, with SlowReader', async
   t.equal(clients.find(({ isClosed }) => isClosed)?.closeError?.code, ErrorCode.SlowReader);
 });
 
-t.test('a message for many clients looks at each backlog only a few times', async (t) => {
+t.test('the cost of hasRoom does not grow with the number of clients', async (t) => {
   const replies = new UnreadReplies(40_000_000);
   let lookCount = 0;
   const clients = Array.from({ length: 1_000 }, () => ({
