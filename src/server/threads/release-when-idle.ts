@@ -13,9 +13,6 @@ import { dropSpareMemory } from '../../base/spare-memory.ts';
 /** Milliseconds between two checks. A thread releases after one whole period of idling. */
 export const IDLE_CHECK_MS = 20_000;
 
-/** A period is counted in ticks, so that a process that was suspended does not seem idle. */
-const PERIOD_TICKS = 10;
-
 /** A thread is idle while its event loop works for less than this fraction of the time. */
 const IDLE_FRACTION = 0.1;
 
@@ -48,10 +45,7 @@ export function releaseWhenIdle(
   let leastBytes = thread.bufferBytes();
   // V8 does not count shared memory, so the slabs that writes leave behind show only as work.
   let wasBusy = false;
-  let tickCount = 0;
-  clock.every(IDLE_CHECK_MS / PERIOD_TICKS, () => {
-    tickCount += 1;
-    if (tickCount % PERIOD_TICKS !== 0) return;
+  clock.every(IDLE_CHECK_MS, () => {
     const [activeMs, bytes] = [thread.activeMs(), thread.bufferBytes()];
     const isIdle = activeMs - lastActiveMs < IDLE_FRACTION * IDLE_CHECK_MS;
     lastActiveMs = activeMs;

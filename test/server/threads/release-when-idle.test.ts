@@ -7,9 +7,9 @@ import {
 
 t.test('a thread releases once after each load, and never during one', async (t) => {
   const state = { activeMs: 0, bytes: 0, isReleased: false };
-  let timer = [];
+  let check = () => {};
   releaseWhenIdle(
-    { every: (...given) => (timer = given) },
+    { every: (_periodMs, run) => (check = run) },
     {
       activeMs: () => state.activeMs,
       bufferBytes: () => state.bytes,
@@ -19,8 +19,7 @@ t.test('a thread releases once after each load, and never during one', async (t)
   const releasesAfter = (activeFraction, bytes) => {
     Object.assign(state, { bytes, isReleased: false });
     state.activeMs += activeFraction * IDLE_CHECK_MS;
-    const [tickMs, tick] = timer;
-    for (let ms = 0; ms < IDLE_CHECK_MS; ms += tickMs) tick();
+    check();
     return state.isReleased;
   };
   for (const load of ['first', 'second']) {
@@ -33,16 +32,4 @@ t.test('a thread releases once after each load, and never during one', async (t)
   t.ok(releasesAfter(0.05, RELEASE_BYTES_MIN), 'after a short load of large values');
   t.notOk(releasesAfter(0.5, 0));
   t.ok(releasesAfter(0, 0), 'after a load whose buffers V8 does not count');
-});
-
-t.test('a suspension, in which one tick passes, is no idling', async (t) => {
-  const thread = { activeMs: () => activeMs, bufferBytes: () => 0, release: () => releaseCount++ };
-  let [activeMs, releaseCount, timer] = [0, 0, undefined];
-  releaseWhenIdle({ every: (...given) => (timer = given) }, thread);
-  const [tickMs, tick] = timer;
-  for (let count = 0; count < 100; count += 1) {
-    if (count % 2 === 0) activeMs += tickMs;
-    tick();
-  }
-  t.equal(releaseCount, 0);
 });

@@ -5,7 +5,6 @@ import { once } from 'node:events';
 import { cachedDataVersionTag, setFlagsFromString } from 'node:v8';
 import { Worker, type WorkerOptions } from 'node:worker_threads';
 import t from 'tap';
-import { IDLE_CHECK_MS } from '../../../src/server/threads/release-when-idle.ts';
 import {
   Ballast,
   runtimeFlags,
@@ -51,10 +50,7 @@ const IDLING = `
   import { Spare } from '${import.meta.resolve('../../../src/base/spare-memory.ts')}';
   import { tuneV8 } from '${import.meta.resolve('../../../src/server/threads/v8-tuning.ts')}';
   let check;
-  const every = (tickMs, tick) => {
-    check = () => { for (let ms = 0; ms < ${IDLE_CHECK_MS}; ms += tickMs) tick(); };
-  };
-  tuneV8(0, undefined, { after: (_delayMs, run) => run(), every });
+  tuneV8(0, undefined, { after: (_delayMs, run) => run(), every: (_ms, run) => (check = run) });
   performance.eventLoopUtilization = () => ({ active: 0 });
   const spare = new Spare(() => new ArrayBuffer(${64 * MIB}));
   for (let load = 0; load < 2; load += 1) {
