@@ -2,6 +2,7 @@
 
 import { deepEqual, equal } from 'node:assert/strict';
 import { createHash, randomBytes } from 'node:crypto';
+import { once } from 'node:events';
 import { startApiServer } from '../conformance/api-server.ts';
 import { until } from '../wait.ts';
 
@@ -100,6 +101,20 @@ function watchers({
     ]);
     for (const { seen, expected } of received) deepEqual(seen, expected);
   };
+}
+
+/** One revision holds all the events, and a client without `fragment` gets them in one message. */
+async function deleteWatched(stage) {
+  const expected = await fill(stage, 900, MB / 10);
+  const client = stage.client(await stage.link());
+  const stream = await client.watchClient.watch();
+  stream.on('error', () => {}).write({ create_request: { ...DATA, prev_kv: true } });
+  await once(stream, 'data');
+  const [[{ events }]] = await Promise.all([once(stream, 'data'), client.kv.deleteRange(DATA)]);
+  const hash = createHash('sha1');
+  for (const { prev_kv } of events)
+    hash.update(`${prev_kv.key}\n`).update(prev_kv.value).update('\n');
+  equal(hash.digest('hex'), expected);
 }
 
 async function listInTxn(stage) {
@@ -206,5 +221,6 @@ export const ALL = {
     count: 1_000,
     valueBytes: 10_000,
   }),
+  'a deletion of 90 MB under a watch with previous values': deleteWatched,
   'an API server restarts with 40 MB of Secrets': restartApiServer,
 };

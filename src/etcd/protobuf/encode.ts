@@ -35,10 +35,11 @@ class ReverseWriter {
     return this.#bytes.length - this.#start;
   }
 
-  /** Discards the written bytes and releases an oversized buffer. */
-  clear(): void {
+  /** Discards the written bytes, releases an oversized buffer, and makes room for a message. */
+  clear(expectedBytes: number = 0): void {
     if (this.#bytes.length > RETAINED_BYTES_MAX) this.#bytes = Buffer.allocUnsafeSlow(START_BYTES);
     this.#start = this.#bytes.length;
+    this.#reserve(expectedBytes);
   }
 
   /**
@@ -156,11 +157,15 @@ export function encode<T>(type: MessageType<T>, message: T, headroomBytes = 0): 
 /**
  * Encodes one repeated field on its own. Protobuf allows fields in any order, so the result can be
  * appended to any number of messages that omit the field.
+ *
+ * @param expectedBytes an upper estimate of the size. Without it, the buffer doubles as it fills,
+ *   and leaves garbage of up to twice the result's size.
  */
 export function encodeField<T>(
   type: MessageType<T>,
   name: keyof T,
   values: readonly unknown[],
+  expectedBytes: number = 0,
 ): Buffer {
   const field = type.fields.find((each) => each.name === name);
   assert(
@@ -168,7 +173,7 @@ export function encodeField<T>(
     'a field that is encoded separately is a repeated field',
     name,
   );
-  writer.clear();
+  writer.clear(expectedBytes);
   writeRepeated(field, values);
   return writer.take(0);
 }

@@ -27,7 +27,10 @@ export const HEADER_BLOCK_BYTES_MAX = 64 * 1024;
 /** Maximum frames in an HTTP/2 header block. More close the connection. */
 export const HEADER_BLOCK_FRAMES_MAX = 32;
 
-/** Socket backlog above which the server stops sending DATA. No budget counts these bytes. */
+/**
+ * Socket backlog above which the server stops sending DATA. No budget counts these bytes, so it is
+ * small, although larger writes would save some CPU time in lists.
+ */
 export const SOCKET_QUEUED_BYTES_MAX = 128 * 1024;
 
 /**

@@ -27,13 +27,11 @@ import type { WatchCreateRequest } from '../../etcd/schema/watch.ts';
 import type { Call } from '../calls/call.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import type { Outbox } from '../calls/outbox.ts';
+import { bytesOf, fragments, partsOf } from './watch-events.ts';
 
 /** Filter values of WatchCreateRequest. */
 const NO_PUT = 0;
 const NO_DELETE = 1;
-
-/** Upper bound on an event's encoding overhead, beyond its keys and values. */
-const EVENT_BYTES = 64;
 
 /** Receives a watch's events and state changes. */
 export type WatchOwner = {
@@ -210,7 +208,7 @@ export class ServedWatch implements WatchSink {
   /** Returns whether all events were sent. If not, the watch is held before the others. */
   #sendWhileRoom(events: readonly WatchEvent[]): boolean {
     for (const part of partsOf(events, this.#outbox.streamBytesMax)) {
-      const sizeBytes = part.reduce((sum, event) => sum + sizeOf(event), 0);
+      const sizeBytes = bytesOf(part);
       const isClientBehind = this.#owner.backlog() !== Backlog.Small;
       if (!isClientBehind && this.#outbox.hasRoom(sizeBytes)) {
         this.#send(part);
@@ -260,45 +258,4 @@ export class ServedWatch implements WatchSink {
     this.#pausedId = 0;
     this.#node.notices?.send(this.#outbox.connectionId, { kind: NoticeKind.Released, watchId });
   }
-}
-
-/** Splits events between revisions, into messages of `bytesMax` as far as that is possible. */
-function* partsOf(
-  events: readonly WatchEvent[],
-  bytesMax: number,
-): Generator<readonly WatchEvent[]> {
-  let start = 0;
-  let sizeBytes = 0;
-  for (const [slot, event] of events.entries()) {
-    sizeBytes += sizeOf(event);
-    const next = events[slot + 1];
-    if (next?.kv.modRevision === event.kv.modRevision) continue;
-    if (next !== undefined && sizeBytes + sizeOf(next) <= bytesMax) continue;
-    yield events.slice(start, slot + 1);
-    start = slot + 1;
-    sizeBytes = 0;
-  }
-}
-
-/** Splits events into fragments that each fit in one message. */
-function fragments(events: readonly WatchEvent[], bytesMax: number): (readonly WatchEvent[])[] {
-  const parts: WatchEvent[][] = [];
-  let part: WatchEvent[] = [];
-  let partBytes = 0;
-  for (const event of events) {
-    const sizeBytes = sizeOf(event);
-    if (part.length > 0 && partBytes + sizeBytes >= bytesMax) {
-      parts.push(part);
-      part = [];
-      partBytes = 0;
-    }
-    part.push(event);
-    partBytes += sizeBytes;
-  }
-  return [...parts, part];
-}
-
-function sizeOf({ kv, prevKv }: WatchEvent): number {
-  const before = prevKv === undefined ? 0 : prevKv.key.length + prevKv.value.length;
-  return EVENT_BYTES + kv.key.length + kv.value.length + before;
 }

@@ -5,12 +5,10 @@ import {
   WATCH_REQUEST_BYTES,
   WATCH_WAITING_BYTES_MAX,
 } from '../../../include/gateway.ts';
-import { EventKind, type Identity, type WatchEvent } from '../../../include/kvstore.ts';
+import type { Identity, WatchEvent } from '../../../include/kvstore.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import { FIRST_KEY } from '../../base/key-prefix.ts';
 import { Ring } from '../../base/ring.ts';
-import { encodeField } from '../../etcd/protobuf/encode.ts';
-import type { Event } from '../../etcd/schema/mvccpb.ts';
 import {
   type WatchCreateRequest,
   type WatchRequest,
@@ -21,8 +19,8 @@ import { type Call, failCall, type Receiver } from '../calls/call.ts';
 import type { Methods } from '../calls/methods.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import { findTokenUser } from '../calls/token-user.ts';
-import { pairOf } from './kv-responses.ts';
 import { Backlog, ServedWatch, type WatchOwner } from './served-watch.ts';
+import { cachedEncoding, encodeEvents, eventsOf } from './watch-events.ts';
 
 /** The watch ID in responses that belong to no particular watch. */
 const NO_WATCH = -1n;
@@ -361,38 +359,4 @@ function ownRequest(request: WatchRequest): WatchRequest {
   const key = Buffer.from(create.key);
   const range_end = Buffer.from(create.range_end);
   return { ...request, create_request: { ...create, key, range_end } };
-}
-
-// Converts watch events to etcd's format. Watches that match the same events receive the same list
-// object from the node, so it is encoded once for all of them.
-
-/** Cache of the last list and its encoding. It keeps that one list in memory. */
-let last: { readonly events: readonly WatchEvent[]; readonly bytes: Buffer } | undefined;
-
-/** Encodes events as a field of WatchResponse. The result is shared and must not be modified. */
-function encodeEvents(events: readonly WatchEvent[]): Buffer {
-  const cached = cachedEncoding(events);
-  if (cached !== undefined) return cached;
-  last = { events, bytes: encodeField(WatchResponse, 'events', eventsOf(events)) };
-  return last.bytes;
-}
-
-/** A list that was split, or assembled from fragments, is another list of the same events. */
-function cachedEncoding(events: readonly WatchEvent[]): Buffer | undefined {
-  if (last?.events.length !== events.length) return undefined;
-  const isSame = last.events === events || last.events.every((each, slot) => each === events[slot]);
-  return isSame ? last.bytes : undefined;
-}
-
-/** Converts a node's events to etcd's. */
-function eventsOf(events: readonly WatchEvent[]): Event[] {
-  return events.map(eventOf);
-}
-
-function eventOf({ kind, kv, prevKv }: WatchEvent): Event {
-  return {
-    type: kind === EventKind.Delete ? 1 : 0,
-    kv: pairOf(kv),
-    prev_kv: prevKv === undefined ? undefined : pairOf(prevKv),
-  };
 }
