@@ -158,7 +158,7 @@ export function encode<T>(type: MessageType<T>, message: T, headroomBytes = 0): 
  * Encodes one repeated field on its own. Protobuf allows fields in any order, so the result can be
  * appended to any number of messages that omit the field.
  *
- * @param expectedBytes an upper estimate of the size. Without it, the buffer doubles as it fills,
+ * @param expectedBytes an estimate of the size. Without it, the buffer doubles as it fills,
  *   and leaves garbage of up to twice the result's size.
  */
 export function encodeField<T>(

@@ -82,7 +82,7 @@ export function fragments(
   return [...parts, part];
 }
 
-/** Returns an upper estimate of the encoded size. */
+/** Returns an estimate of the encoded size. */
 export function bytesOf(events: readonly WatchEvent[]): number {
   return events.reduce((sum, event) => sum + sizeOf(event), 0);
 }

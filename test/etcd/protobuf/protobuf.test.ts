@@ -60,7 +60,7 @@ t.test('a separately encoded repeated field can be appended to a message', async
   const random = createRandom(5);
   for (let round = 0; round < 50; round += 1) {
     const message = drawMessage(WatchResponse, random) as WatchResponse;
-    const list = encodeField(WatchResponse, 'events', message.events);
+    const list = encodeField(WatchResponse, 'events', message.events, round ** 3);
     const rest = encode(WatchResponse, { ...message, events: [] });
     // The list is the last field, so the encodings are byte-identical.
     if (!t.ok(Buffer.concat([rest, list]).equals(encode(WatchResponse, message)))) break;
