@@ -376,7 +376,7 @@ class OpenStore {
       await this.flush();
     } finally {
       this.#closeExports();
-      await this.#incoming?.close();
+      await this.#serialize(async () => this.#incoming?.close());
       await this.state.map.close();
       await this.#location.confirm();
     }
