@@ -190,6 +190,17 @@ export function isOnlyFor<LinkType>(call: Call<LinkType>, place: LinkType): bool
   return call.only === place && call.timeoutMs < Number.POSITIVE_INFINITY;
 }
 
+/**
+ * Returns true if a node still has the first attempt of a Range or read-only Txn. A node rejects a
+ * read that waits too long for a leader, so such a call is late only because of the work.
+ */
+export function isBeingRead<LinkType>(call: Call<LinkType>): boolean {
+  const { kind, state, failedCount, only } = call;
+  const type = replyTypeOf(call.request);
+  const readsKeys = kind === CallKind.Read && (type === FrameType.Range || type === FrameType.Txn);
+  return readsKeys && state === CallState.Sent && failedCount === 0 && only === undefined;
+}
+
 /** Returns true if a call is safe to resend when its outcome is unknown. */
 export function isRepeatable<LinkType>(call: Call<LinkType>): boolean {
   return call.kind !== CallKind.Write || call.session !== undefined;

@@ -25,6 +25,7 @@ import {
   CallKind,
   CallState,
   createCall,
+  isBeingRead,
   isOnlyFor,
   isWatchCancel,
   mayHaveTakenEffect,
@@ -238,7 +239,9 @@ export class Dispatcher {
     const deadlineMs = call.startedMs + call.timeoutMs;
     const isWaiting = call.state === CallState.Waiting;
     const inFlight = isWaiting ? (this.sessions.opening ?? call) : call;
-    if (nowMs >= deadlineMs) {
+    if (nowMs >= deadlineMs && this.#options.awaitsReads && isBeingRead(call)) {
+      call.dueMs = Number.POSITIVE_INFINITY;
+    } else if (nowMs >= deadlineMs) {
       const error = deadlineError(call, inFlight, this.nodes.all);
       this.cancel(call);
       call.reject(error);

@@ -85,6 +85,7 @@ export class MemberClient {
       endpoints: [this.endpoint],
       dialTimeoutMs: DIAL_TIMEOUT_MS,
       hasSessions: true,
+      awaitsReads: true,
       requestBytesMax: limits.requestBytesMax,
       clock,
       random,

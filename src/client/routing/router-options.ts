@@ -22,6 +22,8 @@ export type RouterOptions = DialOptions & {
   readonly zone?: string | undefined;
   /** The first endpoint is this process's own node, which forwards requests if it can. */
   readonly isLocal?: boolean;
+  /** Wait beyond the deadline for keys that the node is reading, as etcd does; see isBeingRead. */
+  readonly awaitsReads?: boolean;
   /** Give writes session sequence numbers, so that retries are deduplicated. */
   readonly hasSessions: boolean;
   /** Login credentials. The client is anonymous if omitted. */

@@ -1,0 +1,47 @@
+/** The gateway's timeout ends a wait for the cluster, but not the reading of keys. */
+
+import t from 'tap';
+import { ErrorCode, FrameType } from '../../include/rpc.ts';
+import { createSystemClock } from '../../src/base/clock.ts';
+import { healthProbe } from '../../src/base/health-probe.ts';
+import { createRandom } from '../../src/base/random.ts';
+import { NodeClient } from '../../src/gateway/calls/node-client.ts';
+import { GATEWAY_CALLER } from '../../src/gateway/calls/principal.ts';
+import { ReadServer } from '../../src/node/read/read-server.ts';
+import { LoneMember } from '../node/lone-member.ts';
+import { until } from '../wait.ts';
+
+const RANGE = { type: FrameType.Range, body: healthProbe(true) };
+const TIMEOUT_MS = 20;
+const TIMED_OUT = { code: ErrorCode.DeadlineExceeded };
+
+/** Sends a range that the node holds, and returns after the range's deadline. */
+async function overdueRange(t) {
+  const { endpoint, member } = await LoneMember.start(t);
+  const { clusterId } = member.options;
+  const clock = createSystemClock();
+  const node = new NodeClient({ endpoint, clusterId, nodeId: 1, clock, random: createRandom(1) });
+  t.teardown(() => node.close());
+  await node.status();
+  const held = [];
+  const { serveLocal } = ReadServer.prototype;
+  t.capture(ReadServer.prototype, 'serveLocal', function (read) {
+    held.push({ read, serve: () => serveLocal.call(this, read) });
+  });
+  const outcome = node.request(RANGE, GATEWAY_CALLER, TIMEOUT_MS).catch((error) => error);
+  await until(() => held.length === 1);
+  await t.rejects(node.requestLocal(RANGE, TIMEOUT_MS), TIMED_OUT, 'a health check times out');
+  return { ...held[0], outcome };
+}
+
+t.test('a range that the node reads slowly completes', async (t) => {
+  const { serve, outcome } = await overdueRange(t);
+  serve();
+  t.has(await outcome, { count: 0 });
+});
+
+t.test('an overdue range times out once the node gives it up', async (t) => {
+  const { read, outcome } = await overdueRange(t);
+  read.responder.reject(read.id, ErrorCode.TimedOut, undefined);
+  t.has(await outcome, TIMED_OUT);
+});
