@@ -23,7 +23,7 @@ import { Connection } from './connection.ts';
 import { checkHelloResponse } from './handshake.ts';
 import type { ConnectionLimits } from './limits.ts';
 import { sharedLookup } from './lookup.ts';
-import { describeNetworkError } from './network-error.ts';
+import { describeNetworkError, systemCode } from './network-error.ts';
 import { remoteName } from './remote-name.ts';
 import { unixPath } from './unix-path.ts';
 
@@ -113,20 +113,15 @@ export function dial(options: DialOptions, callbacks: DialCallbacks): Connection
     connection.close(CloseReason.Unreachable, new KvorumError(ErrorCode.Unreachable, detail));
   });
   const isClient = options.hello.role === ConnectionRole.Client;
-  let isProbed = false;
-  const sendProbe = (): void => {
-    isProbed = true;
-    writePing(connection.writer, BLANK_LINE_STAMP);
-  };
+  const sendProbe = (): void => writePing(connection.writer, BLANK_LINE_STAMP);
   const probe = isClient ? clock.after(HTTP_PROBE_MS, sendProbe) : undefined;
   const onFailed: DialCallbacks['onFailed'] = (reason, error) => {
-    const isSilent =
-      connection.closeReason === CloseReason.Remote && connection.receivedBytes === 0;
-    if (!isProbed || !isSilent) return callbacks.onFailed(reason, error);
-    const detail =
-      `${remote}: the server closed the connection without a kvorum handshake, as etcd does: ` +
-      'use etcdctl for etcd, or `kvorum migrate` to copy its data';
-    callbacks.onFailed(reason, new KvorumError(ErrorCode.Unreachable, detail));
+    const { closeReason, receivedBytes } = connection;
+    const { code, message, cause } = error;
+    const hasHungUp = closeReason === CloseReason.Remote || systemCode(cause) === 'ECONNRESET';
+    if (!isClient || !hasHungUp || receivedBytes > 0) return callbacks.onFailed(reason, error);
+    const hint = 'if this is etcd, use etcdctl, or `kvorum migrate` to copy its data';
+    callbacks.onFailed(reason, new KvorumError(code, `${message} (${hint})`, { cause }));
   };
   const cancel = (): void => {
     timer.cancel();

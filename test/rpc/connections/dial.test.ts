@@ -167,19 +167,25 @@ t.test('an aborted dial is reported and leaves no timer', async (t) => {
   t.equal(clock.alarmCount, 0);
 });
 
-t.test('a server that disconnects after a line of input is reported as etcd', async (t) => {
-  const server = createServer((socket) => {
-    socket.on('error', () => undefined);
-    socket.on('data', (chunk: Buffer) => chunk.includes('\r\n') && socket.end());
+for (const [name, onData] of Object.entries({
+  'disconnects after a line of input': (socket, chunk) => chunk.includes('\r\n') && socket.end(),
+  'disconnects at the HELLO': (socket) => socket.end(),
+  'resets the connection at the HELLO': (socket) => socket.resetAndDestroy(),
+})) {
+  t.test(`the error names etcd if a server ${name}`, async (t) => {
+    const server = createServer((socket) => {
+      socket.on('error', () => undefined);
+      socket.on('data', (chunk: Buffer) => onData(socket, chunk));
+    });
+    const port = await listenOnLoopback(t, server);
+    const clock = createSystemClock();
+    const options = { address: '127.0.0.1', port, hello: CLIENT_HELLO, limits: NODE_LIMITS, clock };
+    const error = await new Promise((resolve) => {
+      dial(
+        { ...options, timeoutMs: 60_000, flushQueue: new FlushQueue(clock) },
+        { onReady: resolve, onFailed: (_reason, cause) => resolve(cause) },
+      );
+    });
+    t.match(error, { message: /if this is etcd, use etcdctl/ });
   });
-  const port = await listenOnLoopback(t, server);
-  const clock = createSystemClock();
-  const options = { address: '127.0.0.1', port, hello: CLIENT_HELLO, limits: NODE_LIMITS, clock };
-  const error = await new Promise((resolve) => {
-    dial(
-      { ...options, timeoutMs: 60_000, flushQueue: new FlushQueue(clock) },
-      { onReady: resolve, onFailed: (_reason, cause) => resolve(cause) },
-    );
-  });
-  t.match(error, { message: /as etcd does: use etcdctl/ });
-});
+}
