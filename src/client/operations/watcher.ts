@@ -7,6 +7,7 @@ import { WATCH_BUFFER_BYTES, type WatchEvents, type Watcher } from '../../../inc
 import { ErrorCode, FrameType, KvorumError } from '../../../include/rpc.ts';
 import { onAbort, unlessAborted } from '../../base/abort.ts';
 import type { Timer } from '../../base/clock.ts';
+import { payloadBytes } from '../../base/event-size.ts';
 import { Ring } from '../../base/ring.ts';
 import { ResumableWatch, type ResumableWatchOptions, type WatchSink } from './resumable-watch.ts';
 import { isTransient } from './retry.ts';
@@ -196,9 +197,6 @@ function closedError(): KvorumError {
 /** Estimates the memory that a buffered batch uses, in bytes. */
 function sizeOf(batch: WatchEvents): number {
   let sizeBytes = EVENT_BYTES;
-  for (const { kv, prevKv } of batch.events) {
-    sizeBytes += EVENT_BYTES + kv.key.length + kv.value.length;
-    if (prevKv !== undefined) sizeBytes += prevKv.key.length + prevKv.value.length;
-  }
+  for (const event of batch.events) sizeBytes += EVENT_BYTES + payloadBytes(event);
   return sizeBytes;
 }

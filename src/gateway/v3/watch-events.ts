@@ -4,6 +4,7 @@
  */
 
 import { EventKind, type WatchEvent } from '../../../include/kvstore.ts';
+import { payloadBytes } from '../../base/event-size.ts';
 import { encodeField } from '../../etcd/protobuf/encode.ts';
 import type { Event } from '../../etcd/schema/mvccpb.ts';
 import { WatchResponse } from '../../etcd/schema/watch.ts';
@@ -87,7 +88,6 @@ export function bytesOf(events: readonly WatchEvent[]): number {
   return events.reduce((sum, event) => sum + sizeOf(event), 0);
 }
 
-function sizeOf({ kv, prevKv }: WatchEvent): number {
-  const before = prevKv === undefined ? 0 : prevKv.key.length + prevKv.value.length;
-  return EVENT_BYTES + kv.key.length + kv.value.length + before;
+function sizeOf(event: WatchEvent): number {
+  return EVENT_BYTES + payloadBytes(event);
 }

@@ -28,12 +28,13 @@ import {
   type WatchEvent,
 } from '../../../include/kvstore.ts';
 import { assert } from '../../base/assert.ts';
+import { payloadBytes } from '../../base/event-size.ts';
 import { lastCompleteRevision } from '../reads/live-keys.ts';
 import { encodeRevisionKey, readCounter } from '../records/key.ts';
 import { storedKey } from '../records/revision.ts';
 import type { StoreState } from '../state/store-state.ts';
 import { findGroups, removeFromCohort } from './cohort-groups.ts';
-import { isWanted, sizeOf, toEvent, withPrevKv } from './revision-events.ts';
+import { isWanted, toEvent, withPrevKv } from './revision-events.ts';
 import {
   type Cohort,
   canDeliver,
@@ -169,7 +170,7 @@ class Step {
       if ((group.options & WatchOption.PrevKv) !== 0) {
         if (full === undefined) {
           full = withPrevKv(this.#state, record, plain);
-          this.#visitedBytes += sizeOf(full) - sizeOf(plain);
+          this.#visitedBytes += payloadBytes(full) - payloadBytes(plain);
         }
         event = full;
       }
@@ -178,7 +179,7 @@ class Step {
   }
 
   #append(group: Group, event: WatchEvent, main: number, sub: number): void {
-    const sizeBytes = sizeOf(event);
+    const sizeBytes = payloadBytes(event);
     let pending = group.pending;
     if (pending === undefined) {
       pending = startPending(main, sub);

@@ -8,6 +8,7 @@
 
 import { Table, WATCH_BATCH_BYTES, type WatchEvent } from '../../../include/kvstore.ts';
 import { assert } from '../../base/assert.ts';
+import { payloadBytes } from '../../base/event-size.ts';
 import { missingRevisionError } from '../reads/candidate.ts';
 import { removes } from '../reads/live-keys.ts';
 import type { Deletion } from '../records/deletion.ts';
@@ -15,7 +16,7 @@ import { chainIndexOf, encodeRevisionKey, headKey, readCounter } from '../record
 import { jumpKey, prevKey } from '../records/revision.ts';
 import type { StoreState } from '../state/store-state.ts';
 import { isCompacted } from './lagging-cohorts.ts';
-import { isWanted, sizeOf, toEvent, withPrevKv } from './revision-events.ts';
+import { isWanted, toEvent, withPrevKv } from './revision-events.ts';
 import { canDeliver, deliver, type Watch, WatchOption } from './watch-state.ts';
 
 /** Reading this many bytes of revisions costs as much as one visit. */
@@ -64,7 +65,7 @@ export function deliverKeyHistory(
     const event = toEvent(record, main);
     events.push(hasPrevKv ? withPrevKv(state, record, event) : event);
   }
-  const sizeBytes = events.reduce((sum, event) => sum + sizeOf(event), 0);
+  const sizeBytes = events.reduce((sum, event) => sum + payloadBytes(event), 0);
   if (sizeBytes > 0 && !canDeliver(watch.stream, sizeBytes)) return visits;
   const lastDelivered = history.hasMore ? history.revisions.at(-1) : undefined;
   watch.nextMain = lastDelivered === undefined ? last + 1 : lastDelivered.main;

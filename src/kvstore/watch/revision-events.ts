@@ -53,9 +53,3 @@ export function withPrevKv(state: StoreState, record: Buffer, event: WatchEvent)
   if (before === undefined || isDeletion(before)) return event;
   return { ...event, prevKv: toKeyValue(before, main, storedValue(before)) };
 }
-
-/** Returns the total size of an event's keys and values. */
-export function sizeOf({ kv, prevKv }: WatchEvent): number {
-  const prevBytes = prevKv === undefined ? 0 : prevKv.key.length + prevKv.value.length;
-  return kv.key.length + kv.value.length + prevBytes;
-}
