@@ -68,7 +68,7 @@ const DETAILS = `\
 Copies keys to the destination endpoints, then replicates their changes until Ctrl-C. Leases \
 are not copied, and other keys in the destination are kept. Prints the number of keys mirrored \
 so far every 30 seconds. Stops if either cluster is restored or forced, or if the source \
-compacts a change that is not yet mirrored.`;
+compacts a change that the destination still needs.`;
 
 type Argv = ArgumentsCamelCase<InferredOptionTypes<typeof MAKE_MIRROR_FLAGS>>;
 
