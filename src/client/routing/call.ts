@@ -191,7 +191,7 @@ export function isOnlyFor<LinkType>(call: Call<LinkType>, place: LinkType): bool
 }
 
 /**
- * Returns true if a node still has the first attempt of a Range or read-only Txn. A node rejects a
+ * Returns true if a node has a Range or read-only Txn that it has never rejected. A node rejects a
  * read that waits too long for a leader, so such a call is late only because of the work.
  */
 export function isBeingRead<LinkType>(call: Call<LinkType>): boolean {

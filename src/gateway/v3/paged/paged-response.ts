@@ -41,7 +41,7 @@ import {
 } from './layout.ts';
 import type { PageTurns, Turn } from './page-turns.ts';
 
-/** Milliseconds that a page may take. A timeout would waste all the pages before it. */
+/** Milliseconds that a page may wait to begin. A timeout would waste all the pages before it. */
 const PAGE_TIMEOUT_MS = 60_000;
 
 /**
