@@ -3,6 +3,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import t, { type Test } from 'tap';
 import { PAGE_BYTES, WatchError } from '../../../../include/client.ts';
+import { ErrorCode } from '../../../../include/errors.ts';
 import { connect } from '../../../../src/client/connect.ts';
 import { Mirror } from '../../../../src/commands/backups/transfer/mirror.ts';
 import { connectPartitionable } from '../../../client/library-cluster.ts';
@@ -43,7 +44,15 @@ async function startMirror(t: Test, before = {}, wrapWatch = (watcher) => watche
     onWarning: () => {},
   }).run(stop.signal);
   const pairs = async (side) => (await side.list()).entries.map(({ key, value }) => [key, value]);
-  const isEqual = async () => isDeepStrictEqual(await pairs(from), await pairs(to));
+  const isEqual = async () => {
+    try {
+      return isDeepStrictEqual(await pairs(from), await pairs(to));
+    } catch (error) {
+      // A test's compaction can fall between the pages of these lists.
+      if (error.code === ErrorCode.Compacted) return false;
+      throw error;
+    }
+  };
   const equalled = () => Promise.race([ended, until(isEqual)]);
   await Promise.race([ended, until(() => to.get('c'))]);
   await equalled();
