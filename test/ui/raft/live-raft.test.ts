@@ -8,6 +8,7 @@ import t from 'tap';
 import type { RaftView } from '../../../include/raft-view.ts';
 import { needsBrowser, openBrowser, openPage } from '../../browser.ts';
 import type { ProcessCluster } from '../../cluster/processes.ts';
+import { until } from '../../wait.ts';
 import { startDevelopment } from '../development.ts';
 
 t.setTimeout(420_000);
@@ -44,6 +45,9 @@ t.test('the live Raft page runs the tour and injects faults', needsBrowser(), as
   /** Entries of a key in the logs that are drawn. */
   const entries = (text: string, state: string) =>
     page.getByTitle(new RegExp(`^${text}: term \\d+, ${state}$`));
+  /** Waits, because the page omits the log of a member that is slow to answer. */
+  const drawnEverywhere = (text: string) =>
+    until(async () => (await entries(text, 'committed').count()) === SIZE);
 
   // The answer to the first step is lost.
   const lose = async (route: Route): Promise<void> => {
@@ -79,7 +83,7 @@ t.test('the live Raft page runs the tour and injects faults', needsBrowser(), as
       await play();
     }
     await title('The network is partitioned').waitFor();
-    t.equal(await entries('much', 'committed').count(), SIZE);
+    await drawnEverywhere('much');
     t.strictSame(await heldKeys(cluster), Array(SIZE).fill('much'));
   });
 
@@ -87,7 +91,7 @@ t.test('the live Raft page runs the tour and injects faults', needsBrowser(), as
     await changeLeaderFirst();
     await play();
     await title('The majority accepts a write').waitFor();
-    t.ok((await entries('wow', 'not committed').count()) > 0);
+    await entries('wow', 'not committed').first().waitFor();
     await changeLeaderFirst();
     await play();
     await title('The partition heals').waitFor();
@@ -98,8 +102,8 @@ t.test('the live Raft page runs the tour and injects faults', needsBrowser(), as
   await t.test('an uncommitted entry is discarded when the partition heals', async (t) => {
     await play();
     await title('Tour complete').waitFor();
+    await drawnEverywhere('cool');
     t.equal(await entries('wow', '.*').count(), 0);
-    t.equal(await entries('cool', 'committed').count(), SIZE);
     t.strictSame(await heldKeys(cluster), Array(SIZE).fill('much cool'));
   });
 
