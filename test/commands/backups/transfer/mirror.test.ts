@@ -4,6 +4,7 @@ import { isDeepStrictEqual } from 'node:util';
 import t, { type Test } from 'tap';
 import { PAGE_BYTES, WatchError } from '../../../../include/client.ts';
 import { ErrorCode } from '../../../../include/errors.ts';
+import { hasCode } from '../../../../src/base/errors.ts';
 import { connect } from '../../../../src/client/connect.ts';
 import { Mirror } from '../../../../src/commands/backups/transfer/mirror.ts';
 import { connectPartitionable } from '../../../client/library-cluster.ts';
@@ -49,7 +50,7 @@ async function startMirror(t: Test, before = {}, wrapWatch = (watcher) => watche
       return isDeepStrictEqual(await pairs(from), await pairs(to));
     } catch (error) {
       // A test's compaction can fall between the pages of these lists.
-      if (error.code === ErrorCode.Compacted) return false;
+      if (hasCode(error, ErrorCode.Compacted)) return false;
       throw error;
     }
   };
