@@ -70,6 +70,7 @@ export const UNFINISHED_BYTES_MAX = 256 * 1024 * 1024;
 
 /**
  * Milliseconds that the gateway waits for its node to respond (etcd: 5 s + 2 election timeouts).
+ * A range may take longer.
  */
 export const GATEWAY_TIMEOUT_MS = 7_000;
 
