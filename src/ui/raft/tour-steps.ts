@@ -39,7 +39,7 @@ export const TOUR: readonly TourStep[] = [
     title: 'The leader crashes',
     watch: 'The followers detect the failure and elect a new leader in a new term.',
     begin: (view) => ofLeader(view, ({ id }) => [{ kind: 'kill', member: id }]),
-    isComplete: (view, before) => termOf(view) > termOf(before) && leaderOf(view) !== undefined,
+    isComplete: (view, before) => newLeaderOf(view, before) !== undefined,
   },
   {
     title: 'The old leader rejoins',
@@ -73,7 +73,8 @@ export const TOUR: readonly TourStep[] = [
     isComplete: (view, before) => {
       const old = oldLeaderOf(view, before);
       if (old === undefined || !hasUncommitted(old, 'wow')) return false;
-      return termOf(view) > termOf(before) && leaderOf(view)?.id !== old.id;
+      const leader = newLeaderOf(view, before);
+      return leader !== undefined && leader.id !== old.id;
     },
     isMissed: (view, before) => {
       const old = oldLeaderOf(view, before);
@@ -120,6 +121,12 @@ function oldLeaderOf({ members }: RaftView, before: RaftView): RaftMemberView | 
   return members.find(({ id }) => id === leaderOf(before)?.id);
 }
 
+/** Returns the leader if it was elected since the view `before`. */
+function newLeaderOf(view: RaftView, before: RaftView): RaftMemberView | undefined {
+  const leader = leaderOf(view);
+  return leader && leader.term > (leaderOf(before)?.term ?? 0) ? leader : undefined;
+}
+
 function ofLeader(
   view: RaftView,
   faults: (leader: RaftMemberView) => readonly Fault[],
@@ -163,9 +170,8 @@ function hasUncommitted({ log, commitIndex }: RaftMemberView, key: string): bool
 
 /** Returns true if a leader was elected since the view `before` without a new write to `key`. */
 function doesNewLeaderLack(key: string, view: RaftView, before: RaftView): boolean {
-  const leader = leaderOf(view);
-  if (leader === undefined || leader.term <= (leaderOf(before)?.term ?? 0)) return false;
-  return !hasKey(entriesSince(leader, before), key);
+  const leader = newLeaderOf(view, before);
+  return leader !== undefined && !hasKey(entriesSince(leader, before), key);
 }
 
 function entriesSince({ log }: RaftMemberView, before: RaftView): RaftMemberView['log'] {

@@ -51,6 +51,19 @@ t.test('the partition step completes with a new leader and wow uncommitted', asy
   t.notOk(isComplete(view(member(1, 'leader', 1, '1:a 1:wow |'), ...others), calm));
 });
 
+t.test('a step completes if the winner was already campaigning when it began', async (t) => {
+  const before = view(member(0, 'candidate', 2, '1:a |'), ...calm.members.slice(1));
+  const others = [member(0, 'leader', 2, '1:a 2:(leader) |'), member(2, 'follower', 2, '1:a |')];
+  for (const [title, old] of [
+    ['The leader crashes', member(1, 'unreachable', 0, '')],
+    ['The network is partitioned', member(1, 'pre-candidate', 1, '1:a | 1:wow')],
+  ] as const) {
+    const { isComplete } = step(title);
+    t.notOk(isComplete(view(old, member(0, 'candidate', 3, '1:a |')), before), 'no winner yet');
+    t.ok(isComplete(view(old, ...others), before), title);
+  }
+});
+
 t.test('the heal step completes when all logs match and wow is gone', async (t) => {
   const { isComplete } = step('The partition heals');
   const log = '1:a 2:(leader) 2:cool |';
