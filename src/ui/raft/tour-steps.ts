@@ -73,8 +73,9 @@ export const TOUR: readonly TourStep[] = [
     isComplete: (view, before) => {
       const old = oldLeaderOf(view, before);
       if (old === undefined || !hasUncommitted(old, 'wow')) return false;
-      const leader = newLeaderOf(view, before);
-      return leader !== undefined && leader.id !== old.id;
+      const [minority, majority] = sidesOf(before, old.id);
+      // A leader elected just before the partition may be in the minority, and overwrite "wow".
+      return hasNewLeader(majority, view, before) && !hasNewLeader(minority, view, before);
     },
     isMissed: (view, before) => {
       const old = oldLeaderOf(view, before);
@@ -125,6 +126,12 @@ function oldLeaderOf({ members }: RaftView, before: RaftView): RaftMemberView | 
 function newLeaderOf(view: RaftView, before: RaftView): RaftMemberView | undefined {
   const leader = leaderOf(view);
   return leader && leader.term > (leaderOf(before)?.term ?? 0) ? leader : undefined;
+}
+
+/** Returns true if `side` has a leader that was elected since the view `before`. */
+function hasNewLeader(side: readonly number[], view: RaftView, before: RaftView): boolean {
+  const members = view.members.filter(({ id }) => side.includes(id));
+  return newLeaderOf({ ...view, members }, before) !== undefined;
 }
 
 function ofLeader(

@@ -51,6 +51,26 @@ t.test('the partition step completes with a new leader and wow uncommitted', asy
   t.notOk(isComplete(view(member(1, 'leader', 1, '1:a 1:wow |'), ...others), calm));
 });
 
+t.test('the partition step waits while a new leader can overwrite wow', async (t) => {
+  const { isComplete } = step('The network is partitioned');
+  const rest = (term: number) => [3, 4].map((id) => member(id, 'follower', term, '1:a |'));
+  // Members 0 and 1 are the minority.
+  const isCompleteWith = (roleOf0: string, roleOf2: string) =>
+    isComplete(
+      view(
+        member(0, roleOf0, 2, '1:a | 2:(leader)'),
+        member(1, 'leader', 1, '1:a | 1:wow'),
+        member(2, roleOf2, 3, '1:a | 2:(leader)'),
+        ...rest(3),
+      ),
+      view(...calm.members, ...rest(1)),
+    );
+  t.notOk(isCompleteWith('follower', 'candidate'), 'no new leader');
+  t.notOk(isCompleteWith('leader', 'candidate'), 'one in the minority');
+  t.notOk(isCompleteWith('leader', 'leader'), 'one on each side');
+  t.ok(isCompleteWith('follower', 'leader'), 'one in the majority');
+});
+
 t.test('a step completes if the winner was already campaigning when it began', async (t) => {
   const before = view(member(0, 'candidate', 2, '1:a |'), ...calm.members.slice(1));
   const others = [member(0, 'leader', 2, '1:a 2:(leader) |'), member(2, 'follower', 2, '1:a |')];
