@@ -1,7 +1,7 @@
 /** A viewer for values, with an editor for those that are text. */
 
-import { useSignal, useSignalEffect } from '@preact/signals';
-import { useEffect, useMemo } from 'preact/hooks';
+import { useSignal } from '@preact/signals';
+import { useEffect, useLayoutEffect, useMemo } from 'preact/hooks';
 import { showBytes } from '../format.ts';
 import { escapeHidden, textOf } from '../key-text.ts';
 import { hasUnsavedEdits } from '../navigation.ts';
@@ -32,15 +32,17 @@ export function Value({ name, bytes, action, onSave, onEdit }: ValueProps) {
   const form = forms.find(({ name }) => name === chosen.value) ?? forms[0]!;
   const shown = useMemo(() => form.read(), [form]);
   const draft = useMemo(() => new Draft(name, textOf(bytes) ?? ''), []);
-  useSignalEffect(() => {
-    if (!draft.isChanged.value) return;
+  const isChanged = draft.isChanged.value;
+  // `useEffect` runs a frame later, so a watch event could discard the edit first.
+  useLayoutEffect(() => {
+    if (!isChanged) return;
     hasUnsavedEdits.value = true;
     onEdit?.(draft);
     return () => {
       hasUnsavedEdits.value = false;
       onEdit?.(undefined);
     };
-  });
+  }, [isChanged]);
   const isText = form.name === 'Text';
   const isWhole = useSignal(false);
   const isCut = shown.length > SHOWN_MAX && !isWhole.value;
@@ -54,7 +56,7 @@ export function Value({ name, bytes, action, onSave, onEdit }: ValueProps) {
           chosen.value = name;
         }}
       />
-      {!isText && draft.isChanged.value && (
+      {!isText && isChanged && (
         <p class="quiet">This is the stored value. Your unsaved changes are under Text.</p>
       )}
       {form.name === 'Image' && <Picture bytes={bytes} type={shown} />}

@@ -81,6 +81,22 @@ t.test('the key browser reads and edits keys', needsBrowser(), async (t) => {
     t.equal(String((await client.get('race'))?.value), 'mine again');
   });
 
+  await t.test('an edit survives a write that arrives before the next frame', async (t) => {
+    await client.put('frame', 'a');
+    const page = await open(t);
+    await buttonsOf(page)('frame').click();
+    const value = page.getByLabel('Value');
+    await value.waitFor();
+    // Preact defers effects until a frame or a timer. Let pending ones run, and hold the rest.
+    await page.evaluate('new Promise((done) => requestAnimationFrame(() => setTimeout(done)))');
+    await page.evaluate('window.requestAnimationFrame = window.setTimeout = () => 0');
+    await value.fill('mine');
+    const { revision } = await client.put('frame', 'theirs');
+    await page.getByText(`revision ${revision}`).waitFor();
+    t.equal(await value.inputValue(), 'mine');
+    t.equal(await buttonsOf(page)('Overwrite with my changes').count(), 1);
+  });
+
   await t.test('a key has a URL, and leaving it with unsaved edits needs consent', async (t) => {
     await client.put('deep/er/a b+c', 'l1\r\nl2\r\n');
     const page = await open(t);
