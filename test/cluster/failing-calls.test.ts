@@ -17,6 +17,7 @@ import { nextPoll, until } from '../wait.ts';
 import { createCluster } from './processes.ts';
 
 skipFileWithout('strace');
+t.setTimeout(900_000);
 
 const PROGRAM = join(import.meta.dirname, 'small-segments.ts');
 const EVERY = Number(process.env.EVERY ?? 1);
@@ -159,7 +160,7 @@ async function startMember(t) {
   return { cluster, start, workThrough, settle, checkWrites };
 }
 
-t.test('system calls fail', { timeout: 900_000 }, async (t) => {
+t.test('system calls fail', async (t) => {
   const { cluster, start, workThrough, settle, checkWrites } = await startMember(t);
   for (const [calls, error, allowed] of FAILING_CALLS) {
     await t.test(`${calls}: ${error}`, async (t) => {
@@ -180,7 +181,7 @@ t.test('system calls fail', { timeout: 900_000 }, async (t) => {
   }
 });
 
-t.test('files are removed', { timeout: 900_000 }, async (t) => {
+t.test('files are removed', async (t) => {
   let member = await startMember(t);
   for (const [name, pathIn, allowed] of REMOVED_FILES) {
     member ??= await startMember(t);
