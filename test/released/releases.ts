@@ -10,6 +10,7 @@ export const RELEASES = {
   '0.4': { commit: '182bf9a7f2c9608f61fd3a6c4cfd41cc5745c3d5', protocolVersion: 7 },
   '0.5': { commit: '3a260de54e8160c6bea49fc583565aa62ede02ff', protocolVersion: 8 },
   '0.6': { commit: '02122b5e256e64d6383784960f9650acd8368dee', protocolVersion: 9 },
+  '0.7': { commit: '3e22a06e310c41eb60501f6c10174e514afa24bd', protocolVersion: 10 },
 } as const;
 
 /** The name of an earlier release. */
