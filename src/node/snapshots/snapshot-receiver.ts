@@ -56,9 +56,7 @@ export class IncomingSnapshots {
       const writer = this.#writer;
       this.#end();
       log.warn('snapshot broken off', { from, reason: messageOf(error) });
-      writer?.abort().catch((cause: unknown) => {
-        log.warn('partial snapshot not removed', { reason: messageOf(cause) });
-      });
+      if (writer !== undefined) this.#discard(writer);
     };
     return {
       onBegin: async (meta) => {
@@ -73,7 +71,10 @@ export class IncomingSnapshots {
         this.#member.snapshotWait.begin(from, meta);
         ended = metrics.snapshotsReceived.begin(from, clock);
         this.#member.isRepairing = this.#member.isCorrupt;
-        this.#writer = await this.#member.store.importSnapshot();
+        const writer = await this.#member.store.importSnapshot();
+        // The stream may have failed while its file was being created.
+        if (this.#current === stream) this.#writer = writer;
+        else this.#discard(writer);
       },
       onChunk: (chunk) => this.#writerOf(stream).write(chunk),
       onEnd: async ({ bytes }) => {
@@ -98,6 +99,12 @@ export class IncomingSnapshots {
   #checkLeader(from: NodeId): void {
     if (this.#member.raft.leader === from) return;
     throw new KvorumError(ErrorCode.SnapshotFailed, `node ${from} is not the leader`);
+  }
+
+  #discard(writer: SnapshotWriter): void {
+    writer.abort().catch((cause: unknown) => {
+      this.#member.options.log.warn('partial snapshot not removed', { reason: messageOf(cause) });
+    });
   }
 
   #end(): void {
