@@ -41,6 +41,14 @@ export type Conflict = {
   readonly history: number;
 };
 
+/** What a member stores while its log is known to differ from another member's. */
+export type Mismatch = {
+  /** The range of entries that differed starts after this index. */
+  readonly afterIndex: number;
+  /** The member's commit index, which does not advance while the logs differ. */
+  readonly commitIndex: number;
+};
+
 /** A problem of a member, and what to do about it. Each is a sentence without its full stop. */
 export type Explanation = { readonly reason: string; readonly remedy: string };
 

@@ -10,6 +10,7 @@ import type { Versions } from '../peers/versions.ts';
 import { Admission } from '../standing/admission.ts';
 import { ForeignNodes } from '../standing/foreign-nodes.ts';
 import { IncarnationGuard } from '../standing/incarnation-guard.ts';
+import { MismatchRecord } from '../standing/mismatch-record.ts';
 import { Standing } from '../standing/standing.ts';
 import { createWaits, type Waits } from '../standing/waits.ts';
 import type { MemberLoop } from './options.ts';
@@ -22,6 +23,7 @@ export type Cluster = {
   readonly learnerLag: LearnerLag;
   readonly firstElection: FirstElection;
   readonly standing: Standing;
+  readonly mismatch: MismatchRecord;
   readonly foreignNodes: ForeignNodes;
   readonly incarnationGuard: IncarnationGuard;
   readonly admission: Admission;
@@ -60,6 +62,7 @@ export function createCluster(
     applied: () => store.applied().configuration,
   });
   const common = { raft, store, transport, log };
+  const mismatch = new MismatchRecord({ raft, directory, clock, log });
   const standing = new Standing({
     ...common,
     directory,
@@ -96,5 +99,5 @@ export function createCluster(
   const { foundingObstacle } = options;
   const waits = createWaits({ ...common, standing, foundingObstacle, fitness: health.fitness });
   const leadership = { membership, transfers, priority, learnerLag, firstElection };
-  return { ...leadership, standing, foreignNodes, incarnationGuard, admission, waits };
+  return { ...leadership, standing, mismatch, foreignNodes, incarnationGuard, admission, waits };
 }

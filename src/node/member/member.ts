@@ -343,6 +343,7 @@ export class Member implements MemberLoop {
       else this.writes.queue.drain(this.redirect);
       this.#isPumpScheduled = false;
       announceIfIdle(this.raft);
+      if (!this.isInstalling) this.cluster.mismatch.update();
       this.#processAllReady();
       // Send to peers first, so that they work while this member applies.
       this.options.transport.flush();

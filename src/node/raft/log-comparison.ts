@@ -15,7 +15,9 @@
  * it does not hold. It counts as corrupt (maintenance/alarms.ts). If a majority of the voters
  * differs, the leader sets its own flag and steps down (handleLogMismatch in step-leader.ts).
  * Unlike isDiverged (data-loss.ts), the flag can be cleared: by a comparison that matches,
- * by a snapshot, or by a commit as the leader.
+ * by a snapshot, or by a commit as the leader. No comparison clears it once the follower has lost
+ * the sums of the range that differed. The caller keeps the flag across restarts
+ * (standing/mismatch-record.ts).
  */
 
 import type { CoreMessage, Entry, LogIndex, MutableMessage } from '../../../include/node.ts';
@@ -39,6 +41,12 @@ export const CONTEXT_LOG_MISMATCH = 1;
 
 /** The context of an Append that carries no sum. Real sums are sent with 1 added. */
 const NO_SUM = 0;
+
+/** Records that the entries after an index differ from another member's. */
+export function markContradicted(raft: Raft, afterIndex: LogIndex): void {
+  if (!raft.isContradicted) raft.differsAfter = afterIndex;
+  raft.isContradicted = true;
+}
 
 /** On a leader: adds to an Append the hash sum of the earlier entries that both logs hold. */
 export function addHashSum(log: Log, progress: Progress, append: MutableMessage): void {
@@ -73,20 +81,24 @@ export function recordSumsStart(log: Log, progress: Progress, reply: CoreMessage
 export function verifyLogHashes(raft: Raft, message: CoreMessage): boolean {
   const { log } = raft;
   const { logIndex: index, hashFromIndex: from, context, entries } = message;
+  // After a restart or a compaction, the remaining sums may omit the differing entry.
+  const hasDifferingSums = log.firstSumIndex <= raft.differsAfter;
   // First the entries before the Append, by their sum.
   const isComparable =
     context !== NO_SUM && log.checksum !== undefined && from >= log.firstSumIndex && from < index;
   if (isComparable && index <= lastIndexOf(log) && knownTermAt(log, index) === message.logTerm) {
     const own = sumBetween(log, from, index);
-    if (own !== context - 1) return rejectMismatch(raft, message, index, own, context - 1);
+    if (own !== context - 1) return rejectMismatch(raft, message, from, index, own, context - 1);
     // A range that ends before the commit index may stop short of the differing entry. One that
     // starts after it would let this member commit entries that were not compared.
-    if (from <= log.commitIndex && log.commitIndex <= index) raft.isContradicted = false;
+    const coversCommit = from <= log.commitIndex && log.commitIndex <= index;
+    if (coversCommit && hasDifferingSums) raft.isContradicted = false;
   }
   if (raft.isContradicted) {
-    const needsOtherStart =
-      context !== NO_SUM && (from < log.firstSumIndex || from > log.commitIndex);
-    return sendMismatch(raft, message, needsOtherStart ? Math.max(1, log.firstSumIndex) : 0);
+    const needsOtherStart = from < log.firstSumIndex || from > log.commitIndex;
+    // Such a rejection does not count against this leader, whose log may be the same.
+    const isUndecided = context !== NO_SUM && (needsOtherStart || !hasDifferingSums);
+    return sendMismatch(raft, message, isUndecided ? Math.max(1, log.firstSumIndex) : 0);
   }
   // Then the Append's own entries, where this log already has their index and term.
   for (let slot = 0; slot < entries.length; slot += 1) {
@@ -96,7 +108,7 @@ export function verifyLogHashes(raft: Raft, message: CoreMessage): boolean {
     const own = sumBetween(log, entry.index - 1, entry.index);
     // A committed entry may have been applied, so replacing it would hide a wrong store.
     if (entry.index <= log.commitIndex) {
-      return rejectMismatch(raft, message, entry.index, own, hashOf(log, entry));
+      return rejectMismatch(raft, message, entry.index - 1, entry.index, own, hashOf(log, entry));
     }
     // An uncommitted entry is only reported. handleAppend (step-follower.ts) overwrites it.
     reportMismatch(raft, message, entry.index, own, hashOf(log, entry));
@@ -116,12 +128,13 @@ export function hasDifferentContent(log: Log, entry: Entry): boolean {
 function rejectMismatch(
   raft: Raft,
   message: CoreMessage,
+  afterIndex: LogIndex,
   index: LogIndex,
   hash: number,
   otherHash: number,
 ): false {
   if (!raft.isContradicted) reportMismatch(raft, message, index, hash, otherHash);
-  raft.isContradicted = true;
+  markContradicted(raft, afterIndex);
   return sendMismatch(raft, message, 0);
 }
 

@@ -51,6 +51,7 @@ export { raiseFloor } from './floor.ts';
 export { electSoon, peerLost, reportMessagesDropped, snapshotSent } from './hints.ts';
 export { incarnationRecord, isAdmitted } from './incarnations.ts';
 export { checkRaft } from './invariants.ts';
+export { markContradicted } from './log-comparison.ts';
 export {
   changeConfiguration,
   changeIncarnations,

@@ -158,6 +158,8 @@ export type Raft = {
    * isDiverged is set too.
    */
   isContradicted: boolean;
+  /** While isContradicted is set, the range of entries that differed starts after this index. */
+  differsAfter: LogIndex;
   /** This member is unfit to lead, so it does not campaign. It still votes (abstain.ts). */
   isAbstaining: boolean;
   /** It neither campaigns nor votes yet, because a peer may object to its data (abstain.ts). */
@@ -233,6 +235,7 @@ export function createRaft(options: RaftOptions): Raft {
     hastyCampaignsLeft: 0,
     lostPeers: new Set(),
     isContradicted: false,
+    differsAfter: log.firstSumIndex,
     isAbstaining: false,
     isAwaitingPeers: false,
     isDiverged: false,

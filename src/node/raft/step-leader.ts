@@ -13,7 +13,7 @@ import { assert } from '../../base/assert.ts';
 import { advanceCommit } from './commit.ts';
 import { freeInflights } from './inflights.ts';
 import { firstKnownIndex, lastIndexOf, lastIndexWithin } from './log.ts';
-import { CONTEXT_LOG_MISMATCH, recordSumsStart } from './log-comparison.ts';
+import { CONTEXT_LOG_MISMATCH, markContradicted, recordSumsStart } from './log-comparison.ts';
 import { createMessage, send } from './message.ts';
 import type { Progress } from './progress.ts';
 import {
@@ -111,7 +111,7 @@ function handleLogMismatch(raft: Raft, progress: Progress, message: CoreMessage)
   progress.differs = true;
   if (quorumValue(raft.voters, raft.outgoing, mismatchOf) === 0) return; // No majority differs.
   const successor = raft.voters.find((voter) => voter.differs && voter.isActive);
-  raft.isContradicted = true;
+  markContradicted(raft, raft.log.firstSumIndex);
   if (successor !== undefined)
     send(raft, createMessage(raft, MessageType.TimeoutNow, successor.id));
   becomeFollower(raft, raft.term, NO_NODE, 'its log differs from that of a majority');

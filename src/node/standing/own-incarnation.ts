@@ -4,7 +4,13 @@
  * docs/concepts/glossary.md defines history, ancestor, force and born id.
  */
 
-import type { Ancestor, Conflict, DirectoryClaim, Incarnation } from '../../../include/node.ts';
+import type {
+  Ancestor,
+  Conflict,
+  DirectoryClaim,
+  Incarnation,
+  Mismatch,
+} from '../../../include/node.ts';
 import type { Random } from '../../base/random.ts';
 
 /** The content of a directory's `incarnation` file. */
@@ -28,6 +34,10 @@ export type IncarnationStorage = {
   readonly conflict: () => Conflict | undefined;
   /** @throws NodeFault DirectoryUnusable */
   readonly saveConflict: (conflict: Conflict | undefined) => void;
+  /** Defined while the log is known to differ from another member's. */
+  readonly mismatch: () => Mismatch | undefined;
+  /** @throws NodeFault DirectoryUnusable */
+  readonly saveMismatch: (mismatch: Mismatch | undefined) => void;
   /** The histories from which the directory was forced or restored, oldest first. */
   readonly ancestors: () => readonly Ancestor[];
   /** @throws NodeFault DirectoryUnusable */

@@ -124,6 +124,7 @@ function beginHistory(
   directory.saveIncarnation({ incarnation, isRejoining: false, isUpgraded: own.isUpgraded });
   // Last, so that a crash cannot leave the old incarnation free to vote in the old history.
   directory.saveConflict(undefined);
+  directory.saveMismatch(undefined);
   const members = [{ id, incarnation, isAdmitted: true }];
   return old && { cluster: generateIncarnation(random), isUpgraded: old.isUpgraded, members };
 }

@@ -23,7 +23,7 @@ import {
   writeFileAtomically,
 } from './directory-files.ts';
 import { IDENTITY_NAME } from './identity-file.ts';
-import { ANCESTORS_NAME, CONFLICT_NAME } from './standing-files.ts';
+import { ANCESTORS_NAME, CONFLICT_NAME, MISMATCH_NAME } from './standing-files.ts';
 
 /** The content of the file. */
 export type IncarnationFile = {
@@ -50,7 +50,13 @@ export type OpenIncarnationFile = {
 const NAME = 'incarnation';
 
 /** The data of a directory, with the files that describe its history. */
-const DATA_NAMES: readonly string[] = ['store', 'wal', ANCESTORS_NAME, CONFLICT_NAME];
+const DATA_NAMES: readonly string[] = [
+  'store',
+  'wal',
+  ANCESTORS_NAME,
+  CONFLICT_NAME,
+  MISMATCH_NAME,
+];
 
 const PATTERN = new RegExp(
   '^incarnation ([0-9a-f]{12})\nrejoining (yes|no)\nupgraded (yes|no)\n' +

@@ -36,6 +36,7 @@ export function ensureIncarnation(
   directory.saveIncarnation({ incarnation, isRejoining, isUpgraded: !directory.isNew });
   if (!directory.isNew) return;
   directory.saveConflict(undefined);
+  directory.saveMismatch(undefined);
   directory.saveAncestors([]);
 }
 

@@ -1,10 +1,10 @@
 /**
- * A data directory's `conflict` and `ancestors` files (include/standing.ts). Each begins with its
- * format version, and is absent while it has nothing to record.
+ * A data directory's `conflict`, `mismatch` and `ancestors` files (include/standing.ts). Each
+ * begins with its format version, and is absent while it has nothing to record.
  *
- *   format 1                      format 1
- *   kind rival                    history 00000a1b2c3d index 4711     one line per ancestor
- *   peer 2
+ *   format 1                format 1       format 1
+ *   kind rival              after 4700     history 00000a1b2c3d index 4711    one per ancestor
+ *   peer 2                  commit 4711
  *   history 00000a1b2c3d
  */
 
@@ -15,6 +15,7 @@ import {
   type Conflict,
   ConflictKind,
   FaultKind,
+  type Mismatch,
   NodeFault,
 } from '../../../include/node.ts';
 import { syncDirectoryNow } from '../../base/sync-directory.ts';
@@ -24,30 +25,44 @@ import { type WriteGuard, writeFileAtomically } from './directory-files.ts';
 /** The file that keeps a member with a conflict stopped. */
 export const CONFLICT_NAME = 'conflict';
 
+/** The file that records that the log differs from another member's. */
+export const MISMATCH_NAME = 'mismatch';
+
 /** The file that lists the histories from which a directory was forced or restored. */
 export const ANCESTORS_NAME = 'ancestors';
 
 const FORMAT_VERSION = 1;
 const FORMAT_PATTERN = /^format (\d{1,9})\n/;
 const CONFLICT_PATTERN = /^kind ([a-z-]+)\npeer (\d{1,10})\nhistory ([0-9a-f]{12})\n$/;
+const MISMATCH_PATTERN = /^after (\d{1,16})\ncommit (\d{1,16})\n$/;
 const ANCESTOR_PATTERN = /^history ([0-9a-f]{12}) index (\d{1,15})$/;
 
 /**
- * Reads both files of a directory that the caller holds.
+ * Reads these files of a directory that the caller holds.
  *
  * @throws NodeFault DirectoryCorrupt, DirectoryNewer
  */
 export function openStandingFiles(
   path: string,
   guard: WriteGuard,
-): Pick<IncarnationStorage, 'conflict' | 'saveConflict' | 'ancestors' | 'saveAncestors'> {
+): Pick<
+  IncarnationStorage,
+  'conflict' | 'saveConflict' | 'mismatch' | 'saveMismatch' | 'ancestors' | 'saveAncestors'
+> {
   let conflict = readConflictFile(path);
+  let mismatch = readMismatchFile(path);
   let ancestors = readAncestorsFile(path);
   return {
     conflict: () => conflict,
     saveConflict: (next) => {
       guard(() => writeConflictFile(path, next));
       conflict = next;
+    },
+    mismatch: () => mismatch,
+    saveMismatch: (next) => {
+      const lines = next ? [`after ${next.afterIndex}`, `commit ${next.commitIndex}`] : [];
+      guard(() => writeLines(path, MISMATCH_NAME, lines));
+      mismatch = next;
     },
     ancestors: () => ancestors,
     saveAncestors: (next) => {
@@ -76,6 +91,15 @@ function writeConflictFile(path: string, conflict: Conflict | undefined): void {
     `history ${formatIncarnation(conflict.history)}`,
   ];
   writeLines(path, CONFLICT_NAME, lines ?? []);
+}
+
+/** Reads the `mismatch` file, if any. @throws NodeFault DirectoryCorrupt, DirectoryNewer */
+function readMismatchFile(path: string): Mismatch | undefined {
+  const body = readBody(path, MISMATCH_NAME);
+  if (body === undefined) return undefined;
+  const [, after, commit] = MISMATCH_PATTERN.exec(body) ?? [];
+  if (after === undefined) throw corruptFault(path, MISMATCH_NAME);
+  return { afterIndex: Number(after), commitIndex: Number(commit) };
 }
 
 /** Reads the `ancestors` file, oldest first. @throws NodeFault DirectoryCorrupt, DirectoryNewer */

@@ -1,6 +1,6 @@
 /** An in-memory data directory: the WAL, the store and the metadata files. It survives restarts. */
 
-import type { Ancestor, Conflict, NodeId } from '../../../include/node.ts';
+import type { Ancestor, Conflict, Mismatch, NodeId } from '../../../include/node.ts';
 import type { OwnIncarnation } from '../../node/standing/own-incarnation.ts';
 import type { DataDirectory } from '../../node/start/data-directory.ts';
 import type { FaultDisk } from './fault-disk.ts';
@@ -12,6 +12,7 @@ type MetadataFiles = {
   promisedMs: number;
   own: OwnIncarnation | undefined;
   conflict?: Conflict | undefined;
+  mismatch?: Mismatch | undefined;
   ancestors?: readonly Ancestor[];
   bornId?: bigint;
 };
@@ -90,6 +91,10 @@ export class SimDirectory {
       conflict: () => metadata.conflict,
       saveConflict: (conflict) => {
         metadata.conflict = conflict;
+      },
+      mismatch: () => metadata.mismatch,
+      saveMismatch: (mismatch) => {
+        metadata.mismatch = mismatch;
       },
       ancestors: () => metadata.ancestors ?? [],
       saveAncestors: (ancestors) => {

@@ -232,3 +232,15 @@ t.test('a sum that starts after its commit index does not count against the lead
     t.strictSame([wantsSnapshot, follower.isContradicted], [!hasOlderSums, !hasOlderSums]);
   }
 });
+
+t.test('entries that match do not clear a difference in earlier ones', async (t) => {
+  const follower = start(2, forked(93, 100));
+  core.markContradicted(follower, 91);
+  const raft = leader();
+  for (let tick = 0; tick < 3 * DEFAULT_SETTINGS.heartbeatTicks; tick += 1) {
+    core.tick(raft);
+    catchUp(raft, follower);
+  }
+  t.strictSame([follower.isContradicted, core.lastIndex(follower)], [true, 100]);
+  t.notOk(raft.progress.get(2).differs, 'nor do they count against the leader');
+});

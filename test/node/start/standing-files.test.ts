@@ -1,4 +1,4 @@
-/** The `conflict` and `ancestors` files of a data directory. */
+/** The `conflict`, `mismatch` and `ancestors` files of a data directory. */
 
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -18,41 +18,43 @@ const ANCESTORS = [
 
 const open = (path) => openDataDirectory({ path, clusterId: 1n, nodeId: 0 });
 
-async function createBoth(t) {
+async function createFiles(t) {
   const path = t.testdir();
   const directory = await open(path);
   directory.saveConflict(CONFLICT);
+  directory.saveMismatch({ afterIndex: 5, commitIndex: 9 });
   directory.saveAncestors(ANCESTORS);
   await directory.close();
   return path;
 }
 
-t.test('both files are read back as written, and begin with their format', async (t) => {
-  const path = await createBoth(t);
+t.test('the files are read back as written, and begin with their format', async (t) => {
+  const path = await createFiles(t);
   const text = 'format 1\nkind rolled-back\npeer 2\nhistory 00000a1b2c3d\n';
   t.equal(readFileSync(join(path, 'conflict'), 'utf8'), text);
   t.strictSame([readConflictFile(path), readAncestorsFile(path)], [CONFLICT, ANCESTORS]);
 });
 
-t.test('a directory without data forgets both', async (t) => {
-  const path = await createBoth(t);
+t.test('a directory without data forgets them', async (t) => {
+  const path = await createFiles(t);
   const directory = await open(path);
   ensureIncarnation(directory, createRandom(1), false);
   await directory.close();
-  t.notOk(existsSync(join(path, 'conflict')) || existsSync(join(path, 'ancestors')));
+  for (const name of ['conflict', 'mismatch', 'ancestors']) t.notOk(existsSync(join(path, name)));
 });
 
-t.test('both move aside with the data that they describe', async (t) => {
-  const path = await createBoth(t);
+t.test('they move aside with the data that they describe', async (t) => {
+  const path = await createFiles(t);
   mkdirSync(join(path, 'store'));
   const directory = await open(path);
   const aside = directory.setAside(generateReplacement(createRandom(1)), 0);
   await directory.close();
   t.strictSame([readConflictFile(aside), readAncestorsFile(aside)], [CONFLICT, ANCESTORS]);
   t.equal(readConflictFile(path), undefined);
+  t.equal(readFileSync(join(aside, 'mismatch'), 'utf8'), 'format 1\nafter 5\ncommit 9\n');
 });
 
-for (const name of ['conflict', 'ancestors']) {
+for (const name of ['conflict', 'mismatch', 'ancestors']) {
   for (const [text, kind] of [
     ['', FaultKind.DirectoryCorrupt],
     ['format 1\nkind unheard-of\n', FaultKind.DirectoryCorrupt],
