@@ -121,16 +121,10 @@ export const UNARY_CALLS_MAX = 16_384;
  */
 export const STREAM_QUEUED_BYTES_MAX = 4 * 1024 * 1024;
 
-/**
- * Bytes above which a range in key order is read in pages, at the client's pace. That reads it
- * twice. Scales with memory (a quarter of a share).
- */
-export const WHOLE_RANGE_BYTES_MAX = 32 * 1024 * 1024;
-
 /** Bytes of keys and values after which a page of a large response or of a RangeStream ends. */
 export const STREAM_PAGE_BYTES = 1024 * 1024;
 
-/** The part of UNREAD_BYTES_MAX that a response takes while it is sent in pages. */
+/** Bytes after which a page ends once half of UNREAD_BYTES_MAX is used. */
 export const PAGED_RESPONSE_BYTES = 128 * 1024;
 
 /**

@@ -10,9 +10,9 @@ import { CLUSTER, EventKind, type KeyValue } from '../../include/kvstore.ts';
 import type { Log } from '../../include/log.ts';
 import { ErrorCode, FrameType, KvorumError } from '../../include/rpc.ts';
 import { messageOf } from '../base/errors.ts';
-import { keyAfter } from '../base/key-prefix.ts';
 import { ResumableWatch, type WatchSink } from '../client/operations/resumable-watch.ts';
 import { rangeRequest, watchRequest } from '../client/requests/key-requests.ts';
+import { rangeAfter } from '../client/requests/range-cursor.ts';
 import type { MemberClient } from '../client/routing/member-client.ts';
 import type { NamedEntry, Pair } from './entries.ts';
 import type { NameTable } from './name-table.ts';
@@ -108,15 +108,15 @@ export class PrefixMirror implements WatchSink {
     const paging = { prefix: true, pageBytes: PAGE_BYTES, uncounted: true };
     let body = rangeRequest(prefix, paging);
     for (;;) {
-      const { kvs, more, revision } = await node.requestLocal({ type: FrameType.Range, body });
-      for (const kv of kvs) {
+      const page = await node.requestLocal({ type: FrameType.Range, body });
+      for (const kv of page.kvs) {
         keys.add(kv.key.toString());
         this.#store(kv);
       }
-      if (body.revision === 0) this.revision = revision;
-      const last = kvs.at(-1);
-      if (last === undefined || !more) return keys;
-      body = { ...body, key: keyAfter(last.key), revision: this.revision };
+      if (body.revision === 0) this.revision = page.revision;
+      const rest = rangeAfter(body, page);
+      if (rest === undefined) return keys;
+      body = rest;
     }
   }
 

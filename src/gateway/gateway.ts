@@ -173,9 +173,9 @@ function addServices(
   release: EtcdRelease,
   hash: HashPassword,
   streams: WatchStreams,
-  { clock, log, place }: GatewayOptions,
+  { clock, log }: GatewayOptions,
 ): void {
-  addKv(methods, node, place?.count ?? 1);
+  addKv(methods, node);
   addWatch(methods, node, streams);
   addLease(methods, node);
   addCluster(methods, node);

@@ -54,7 +54,9 @@ function beginRange(
   bytesMax: number,
   parts: readonly KeySpan[] | undefined,
 ): RangeResult | ErrorCode | LongRead<RangeResult> {
-  const { revision } = state();
+  const { revision, holds } = state();
   if (isSingleKey(request)) return range(state(), request, bytesMax);
-  return beginSteps(state, (pace) => readRange(pace, request, bytesMax, revision, parts));
+  return beginSteps(state, (pace) =>
+    readRange(pace, request, bytesMax, revision, parts, bytesMax, holds.sorted),
+  );
 }

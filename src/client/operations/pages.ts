@@ -10,16 +10,11 @@ import {
   type PageOptions,
   type RangeOptions,
 } from '../../../include/client.ts';
-import {
-  type KeyValue,
-  type RangeRequest,
-  SortOrder,
-  SortTarget,
-} from '../../../include/kvstore.ts';
+import { type KeyValue, type RangeRequest, SortTarget } from '../../../include/kvstore.ts';
 import { ErrorCode, FrameType, type RangeReply } from '../../../include/rpc.ts';
 import { hasCode } from '../../base/errors.ts';
-import { keyAfter } from '../../base/key-prefix.ts';
 import { rangeRequest } from '../requests/key-requests.ts';
+import { pageOf, rangeAfter } from '../requests/range-cursor.ts';
 import type { SendRequest } from '../routing/send-request.ts';
 import { outwaitRateLimit } from './retry.ts';
 
@@ -43,24 +38,15 @@ export async function readRange(
     if (whole.sortTarget !== SortTarget.Key || whole.pageBytes > 0) throw error;
   }
   const kvs: KeyValue[] = [];
-  const wantedCount = whole.limit > 0 ? whole.limit : Number.POSITIVE_INFINITY;
   let first: RangeReply | undefined;
   for (let rest = whole; ; ) {
-    const limit = Math.min(wantedCount - kvs.length, PAGE_PAIRS_MAX);
-    const body = { ...rest, limit, pageBytes: PAGE_BYTES };
-    const page = await read(() => body);
+    const page = await read(() => pageOf(rest, PAGE_BYTES, PAGE_PAIRS_MAX));
     first ??= page;
     kvs.push(...page.kvs);
-    if (!page.more || kvs.length === wantedCount) return { ...first, kvs, more: page.more };
-    const revision = whole.revision > 0 ? whole.revision : first.revision;
-    rest = { ...rangeAfter(whole, kvs.at(-1)!.key), revision, uncounted: true };
+    const next = rangeAfter(rest, page);
+    if (next === undefined) return { ...first, kvs, more: page.more };
+    rest = next;
   }
-}
-
-/** Returns the part of a range in key order that follows a key, in the range's direction. */
-export function rangeAfter(range: RangeRequest, lastKey: Buffer): RangeRequest {
-  if (range.sortOrder === SortOrder.Descend) return { ...range, rangeEnd: Buffer.from(lastKey) };
-  return { ...range, key: keyAfter(lastKey) };
 }
 
 /** Reads a range page by page. A rate limit can reject the first page, and delays the others. */
@@ -76,14 +62,10 @@ export async function* readPages(
 
   let reply = await readPage(first);
   const revision = first.revision > 0 ? first.revision : reply.revision;
-  let left = first.limit - reply.kvs.length;
   yield { revision, kvs: reply.kvs };
-  for (let last = reply.kvs.at(-1); last !== undefined && reply.more; last = reply.kvs.at(-1)) {
-    if (first.limit > 0 && left <= 0) return;
-    const limit = first.limit > 0 ? left : 0;
-    const next = { ...first, key: keyAfter(last.key), limit, revision };
+  for (let rest = rangeAfter(first, reply); rest; rest = rangeAfter(rest, reply)) {
+    const next = rest;
     reply = await outwaitRateLimit(client, options.signal, () => readPage(next));
-    left -= reply.kvs.length;
     yield { revision, kvs: reply.kvs };
   }
 }

@@ -1,37 +1,30 @@
 /**
- * Bounds the response bytes that clients have not read. The rule is that a message enters memory
- * only if there is room for it. Otherwise its read or watch waits, holding nothing, and gets the
- * data from the store once room has been reserved. A buffer that streams share counts once.
- *
- * In multiples of UNREAD_BYTES_MAX, and without the largest backlog, there is room
- *
- *   up to 1/2    for streams to run far ahead of their clients;
- *   up to 1      for any message;
- *   up to 5/4    for small messages;
- *   up to 3/2    for those on connections that hold little, and for connections that hold nothing;
- *   always       for a small message on a connection that holds nothing.
- *
- * While work waits, a stream whose client has read nothing for CLIENT_STALL_MAX_MS is ended. The
- * response to a write cannot be produced again, so it never waits. If such responses reach twice
- * the limit, the streams that have gone longest without reading are ended at once.
+ * Counts the response bytes that a gateway's clients have not read (unread-budget.ts). A read or
+ * watch without room waits, holding nothing, and gets its data from the store once room has been
+ * reserved. A buffer that streams share counts once, and the largest backlog does not count.
  */
 
 import type { Socket } from 'node:net';
-import { STREAM_QUEUED_BYTES_MAX, UNREAD_BYTES_MAX } from '../../../include/gateway.ts';
-import { SMALL_MESSAGE_BYTES } from '../../../include/memory.ts';
+import {
+  PAGED_RESPONSE_BYTES,
+  STREAM_PAGE_BYTES,
+  UNREAD_BYTES_MAX,
+} from '../../../include/gateway.ts';
 import { CLIENT_STALL_MAX_MS } from '../../../include/rpc.ts';
 import type { Clock, Timer } from '../../base/clock.ts';
 import { remoteOf } from '../../rpc/connections/remote-name.ts';
+import {
+  LARGE_FRACTION,
+  OVERFULL_MULTIPLE,
+  UnreadBudget,
+} from '../../rpc/connections/unread-budget.ts';
 import type { Accounts } from '../fairness/scheduler.ts';
 
 /** Stalls are counted in ticks, so that a process that was suspended does not blame its clients. */
 const TICK_MS = 1_000;
 
-/** Only a backlog above this fraction of the limit can be exempt as the largest. */
-const LARGE_FRACTION = 1 / 4;
-
-/** Once half of the limit is used, a stream runs ahead by this fraction of what is left. */
-const STREAM_FRACTION = 1 / 32;
+/** Connections that have a turn at once. Two keep both the node and the gateway busy. */
+const TURNS_MAX = 2;
 
 /** A holder of unread bytes: an HTTP/2 stream, or the Outbox of a connection without streams. */
 export type Unread = {
@@ -51,6 +44,7 @@ type Claim = {
   readonly sizeBytes: number;
   readonly onRoom: () => void;
   readonly onShed: (() => void) | undefined;
+  readonly isTurn: boolean;
   isReserved: boolean;
 };
 
@@ -90,31 +84,20 @@ export class Outbox implements Unread {
     return remoteOf(this.#socket as Socket);
   }
 
-  /** The backlog at which an open-ended stream must pause. */
-  get streamBytesMax(): number {
-    if (this.all.hasSpare(0)) return STREAM_QUEUED_BYTES_MAX;
-    const shareBytes = Math.max(SMALL_MESSAGE_BYTES, this.all.leftBytes * STREAM_FRACTION);
-    return Math.min(STREAM_QUEUED_BYTES_MAX, shareBytes);
-  }
-
   /** Returns whether a message may be sent now. */
   hasRoom(sizeBytes: number): boolean {
-    const isSmall = sizeBytes <= SMALL_MESSAGE_BYTES;
-    const isIdle = this.heldBytes === 0;
-    if (!isSmall) return this.all.fits(sizeBytes, isIdle ? 3 / 2 : 1);
-    const multiple = this.heldBytes > STREAM_QUEUED_BYTES_MAX ? 5 / 4 : 3 / 2;
-    // Small messages pass the large reservations, which slow lists keep for long.
-    return isIdle || this.all.fits(sizeBytes - this.all.reservedBytes, multiple);
+    return this.all.admits(this.heldBytes, sizeBytes, this.all.largestBytes);
   }
 
   /**
    * Calls `onRoom` in a later event-loop iteration, once room for a message is reserved.
    *
    * @param onShed ends the call instead, if the gateway has too many
+   * @param isTurn also wait, in order of arrival, for one of TURNS_MAX turns; a connection gets one
    * @returns a function that ends the wait or the reservation
    */
-  reserve(sizeBytes: number, onRoom: () => void, onShed?: () => void): () => void {
-    return this.all.add({ outbox: this, sizeBytes, onRoom, onShed, isReserved: false });
+  reserve(sizeBytes: number, onRoom: () => void, onShed?: () => void, isTurn = false): () => void {
+    return this.all.add({ outbox: this, sizeBytes, onRoom, onShed, isTurn, isReserved: false });
   }
 
   /** Sets the backlog of a connection without streams. */
@@ -151,14 +134,11 @@ export type OutboxesOptions = {
 /**
  * The unread responses of all connections of a gateway thread, and the work that waits for them.
  */
-export class Outboxes {
+export class Outboxes extends UnreadBudget {
   readonly options: OutboxesOptions;
-  /** The memory of all backlogs and reservations. */
-  usedBytes = 0;
-  /** The reservations for messages that are not small. */
-  reservedBytes = 0;
+  #reservedBytes = 0;
   readonly #clock: Pick<Clock, 'every' | 'soon'>;
-  readonly #bytesMax: number;
+  readonly #turns: Set<Outbox> = new Set();
   /** When the client last read from each backlog, oldest first. */
   readonly #holders: Map<Unread, number> = new Map();
   /** The few holders among which to look for the largest. */
@@ -172,27 +152,21 @@ export class Outboxes {
   #isScheduled = false;
 
   constructor(clock: Pick<Clock, 'every' | 'soon'>, options: OutboxesOptions = {}) {
+    super(options.unreadBytesMax ?? UNREAD_BYTES_MAX);
     this.options = options;
     this.#clock = clock;
-    this.#bytesMax = options.unreadBytesMax ?? UNREAD_BYTES_MAX;
   }
 
-  /** What is left of the limit. */
-  get leftBytes(): number {
-    return this.#bytesMax - this.usedBytes;
+  /** The size of the largest backlog, if that is large. */
+  get largestBytes(): number {
+    let mostBytes = 0;
+    for (const { retainedBytes } of this.#large) mostBytes = Math.max(mostBytes, retainedBytes);
+    return mostBytes;
   }
 
-  /** Returns whether a stream may run this much further ahead of its client. */
-  hasSpare(sizeBytes: number): boolean {
-    return this.usedBytes + sizeBytes <= this.#bytesMax / 2;
-  }
-
-  /** Returns whether a message fits into a multiple of the limit. One of any size must fit. */
-  fits(sizeBytes: number, multiple: number): boolean {
-    const excessBytes = this.usedBytes + sizeBytes - multiple * this.#bytesMax;
-    if (excessBytes <= (sizeBytes > this.#bytesMax * LARGE_FRACTION ? sizeBytes : 0)) return true;
-    for (const { retainedBytes } of this.#large) if (retainedBytes >= excessBytes) return true;
-    return false;
+  /** Returns how much of a range to read now: without spare memory, only a small page. */
+  pageBytes(wantedBytes: number = STREAM_PAGE_BYTES): number {
+    return this.hasSpare ? wantedBytes : PAGED_RESPONSE_BYTES;
   }
 
   /** Returns whether a stream has queued this buffer, so that sending it again costs nothing. */
@@ -230,7 +204,7 @@ export class Outboxes {
       this.#holders.delete(holder);
     }
     if (queuedBytes > 0 && !this.#holders.has(holder)) this.#holders.set(holder, this.#tick);
-    if (queuedBytes > 0 && holder.retainedBytes > this.#bytesMax * LARGE_FRACTION)
+    if (queuedBytes > 0 && holder.retainedBytes > this.bytesMax * LARGE_FRACTION)
       this.#large.add(holder);
     else this.#large.delete(holder);
     if (this.#holders.size > 0) this.#ticker ??= this.#clock.every(TICK_MS, () => this.#onTick());
@@ -261,14 +235,16 @@ export class Outboxes {
   }
 
   get #isOverfull(): boolean {
-    return !this.fits(-this.reservedBytes, 2);
+    const excessBytes = this.usedBytes - this.#reservedBytes - OVERFULL_MULTIPLE * this.bytesMax;
+    return excessBytes > 0 && excessBytes > this.largestBytes;
   }
 
   #setReserved(claim: Claim, isReserved: boolean): void {
     const deltaBytes = isReserved ? claim.sizeBytes : -claim.sizeBytes;
     claim.isReserved = isReserved;
     claim.outbox.heldBytes += deltaBytes;
-    if (claim.sizeBytes > SMALL_MESSAGE_BYTES) this.reservedBytes += deltaBytes;
+    this.#reservedBytes += deltaBytes;
+    if (claim.isTurn) this.#turns[isReserved ? 'add' : 'delete'](claim.outbox);
     this.charge(deltaBytes);
   }
 
@@ -287,6 +263,8 @@ export class Outboxes {
 
   #grant(): void {
     for (const claim of this.#waiting) {
+      if (claim.isTurn && (this.#turns.size >= TURNS_MAX || this.#turns.has(claim.outbox)))
+        continue;
       if (!claim.outbox.hasRoom(claim.sizeBytes)) continue;
       this.#waiting.delete(claim);
       this.#setReserved(claim, true);
@@ -298,10 +276,12 @@ export class Outboxes {
     this.#tick += 1;
     this.#grant();
     let wantedBytes = 0;
-    for (const { sizeBytes } of this.#waiting) wantedBytes += sizeBytes;
-    const targetBytes = Math.min(this.usedBytes, this.#bytesMax) - wantedBytes;
+    for (const { outbox, sizeBytes } of this.#waiting) {
+      if (!outbox.hasRoom(sizeBytes)) wantedBytes += sizeBytes;
+    }
+    const targetBytes = Math.min(this.usedBytes, this.bytesMax) - wantedBytes;
     for (const [holder, ownTick] of this.#holders) {
-      if (this.#waiting.size === 0 || this.usedBytes <= targetBytes) return;
+      if (wantedBytes === 0 || this.usedBytes <= targetBytes) return;
       const readTick = Math.max(ownTick, holder.waitsForConnection ? holder.outbox.readTick : 0);
       if ((this.#tick - readTick) * TICK_MS > CLIENT_STALL_MAX_MS) this.#evict(holder);
     }

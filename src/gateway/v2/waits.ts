@@ -118,7 +118,7 @@ function wait(
 /** Calls `resume` once the client's backlog is small enough. */
 function whenDrained(exchange: Exchange, resume: () => void): void {
   const { listener, outbox } = exchange;
-  if (listener === undefined || exchange.queuedBytes <= outbox.streamBytesMax) return resume();
+  if (listener === undefined || exchange.queuedBytes <= outbox.all.streamBytesMax) return resume();
   const onDrain = (): void => {
     exchange.listener = listener;
     resume();

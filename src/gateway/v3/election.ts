@@ -157,7 +157,7 @@ async function* pacedEvents(
   isResumed: boolean,
   call: Call<never>,
 ): AsyncGenerator<readonly WatchEvent[]> {
-  const isBehind = (): boolean => call.queuedBytes > call.outbox.streamBytesMax;
+  const isBehind = (): boolean => call.queuedBytes > call.outbox.all.streamBytesMax;
   for (let next = startRevision; ; ) {
     if (isBehind()) await drained(call);
     if (call.isEnded) return;

@@ -10,6 +10,7 @@ import {
   type TxnResult,
 } from '../../../include/kvstore.ts';
 import type { RangeReply } from '../../../include/rpc.ts';
+import type { Extent } from '../../client/requests/range-cursor.ts';
 import { decode } from '../../etcd/protobuf/decode.ts';
 import { WireReader } from '../../etcd/protobuf/wire.ts';
 import type { ResponseHeader } from '../../etcd/schema/header.ts';
@@ -41,9 +42,6 @@ export function rangeResponse(
 ): RangeResponse {
   return { header, kvs: kvs.map(pairOf), more, count };
 }
-
-/** The number of pairs in a page, and the key of the last one. */
-type Extent = { readonly pairCount: number; readonly lastKey: Buffer | undefined };
 
 /** Measures a page. Of pairs that the node encoded as protobuf, it decodes only the last. */
 export function extentOf({ kvs, messages }: RangeReply): Extent {

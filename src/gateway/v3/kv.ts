@@ -8,14 +8,13 @@ import { isReadTxn } from '../../rpc/codecs/request-columns.ts';
 import { type Call, failCall } from '../calls/call.ts';
 import type { Methods } from '../calls/methods.ts';
 import type { NodeClient } from '../calls/node-client.ts';
-import { KvReads } from './kv-reads.ts';
+import { serveRange, serveReadTxn } from './kv-reads.ts';
 import { deleteRequest, putRequest, rangeRequest, txnRequest } from './kv-requests.ts';
 import { deleteResponse, putResponse, txnResponse } from './kv-responses.ts';
 import { streamRange } from './range-stream.ts';
 
 /** Registers the KV service. */
-export function addKv(methods: Methods, node: NodeClient, threadCount: number): void {
-  const reads = new KvReads(node, threadCount);
+export function addKv(methods: Methods, node: NodeClient): void {
   methods.unary(KVService.Put, (request, call) => {
     node.send(
       { type: FrameType.Put, body: putRequest(request) },
@@ -25,7 +24,7 @@ export function addKv(methods: Methods, node: NodeClient, threadCount: number): 
     );
   });
   methods.unary(KVService.Range, (request, call) => {
-    attempt(call, () => reads.range(rangeFor(call, request), call));
+    attempt(call, () => serveRange(node, rangeFor(call, request), call));
   });
   methods.unary(KVService.DeleteRange, (request, call) => {
     node.send(
@@ -38,7 +37,7 @@ export function addKv(methods: Methods, node: NodeClient, threadCount: number): 
   methods.unary(KVService.Txn, (request, call) => {
     attempt(call, () => {
       const body = txnRequest(request, node.limits.txnOpsMax);
-      if (isReadTxn(body)) return reads.txn(body, call);
+      if (isReadTxn(body)) return serveReadTxn(node, body, call);
       node.send(
         { type: FrameType.Txn, body },
         (reply) => call.respond(txnResponse(node.header(reply), reply)),

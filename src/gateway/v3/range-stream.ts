@@ -6,14 +6,14 @@
  * therefore serializable reads, which need no ReadIndex round.
  */
 
-import { GrpcCode, PAGED_RESPONSE_BYTES, STREAM_PAGE_BYTES } from '../../../include/gateway.ts';
+import { GrpcCode } from '../../../include/gateway.ts';
 import {
   type RangeRequest as NodeRangeRequest,
   SortOrder,
   SortTarget,
 } from '../../../include/kvstore.ts';
 import { FrameType, type RangeReply } from '../../../include/rpc.ts';
-import { keyAfter } from '../../base/key-prefix.ts';
+import { pageOf, rangeAfter } from '../../client/requests/range-cursor.ts';
 import { encodeFieldHead } from '../../etcd/protobuf/encode.ts';
 import { type RangeResponse, RangeStreamResponse } from '../../etcd/schema/kv.ts';
 import { type Call, drained, OK, RpcError } from '../calls/call.ts';
@@ -31,34 +31,29 @@ export async function streamRange(
   call: Call<RangeStreamResponse>,
 ): Promise<void> {
   checkStreamable(whole);
-  let left = whole.limit > 0 ? whole.limit : Number.POSITIVE_INFINITY;
   const read = (rest: NodeRangeRequest, reader: Reader): Promise<RangeReply> =>
     new Promise((resolve, reject) => {
-      const limit = Math.min(left, STREAM_PAGE_PAIRS_MAX);
-      const pageBytes = call.outbox.all.hasSpare(0) ? STREAM_PAGE_BYTES : PAGED_RESPONSE_BYTES;
-      const body = { ...rest, limit, pageBytes };
+      const body = pageOf(rest, call.outbox.all.pageBytes(), STREAM_PAGE_PAIRS_MAX);
       node.read({ type: FrameType.Range, body }, resolve, reject, reader);
     });
   const [principal, first] = await Promise.all([lastingPrincipal(node, call), read(whole, call)]);
   const { origin, outbox, pendingRequests } = call;
   const reader = { principal, origin, outbox, pendingRequests };
-  const revision = whole.revision > 0 ? whole.revision : first.revision;
-  const later = { ...whole, revision, serializable: true, uncounted: true };
-  for (let page = first; !call.isEnded; ) {
+  for (let [rest, page] = [whole, first]; !call.isEnded; ) {
     const { kvs, more, messages } = page;
-    const { pairCount, lastKey } = extentOf(page);
-    left -= pairCount;
-    if (!more || lastKey === undefined || left <= 0) {
+    const next = rangeAfter(rest, page, extentOf(page));
+    if (next === undefined) {
       const { count } = first;
       sendPage(call, rangeResponse(node.header(first), { kvs, more, count }), messages);
       return call.end(OK);
     }
     // If the client has taken the earlier pages, the node reads the next while this one is sent.
-    const isClientBehind = call.queuedBytes > 0 || !outbox.all.hasSpare(0);
+    const isClientBehind = call.queuedBytes > 0 || !outbox.all.hasSpare;
     sendPage(call, rangeResponse(undefined, { kvs, more: false, count: 0 }), messages);
     if (isClientBehind) await drained(call);
     if (call.isEnded) return;
-    page = await read({ ...later, key: keyAfter(lastKey) }, reader);
+    rest = { ...next, serializable: true };
+    page = await read(rest, reader);
   }
 }
 

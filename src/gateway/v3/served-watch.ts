@@ -198,7 +198,7 @@ export class ServedWatch implements WatchSink {
       return;
     }
     this.#dropClaim();
-    if (this.#outbox.all.hasSpare(0) || this.#owner.areQueued(events)) this.#send(events);
+    if (this.#outbox.all.hasSpare || this.#owner.areQueued(events)) this.#send(events);
     else if (!this.#sendWhileRoom(events)) return;
     if (this.#owner.backlog() === Backlog.Small) return;
     this.#reportPaused();
@@ -207,7 +207,7 @@ export class ServedWatch implements WatchSink {
 
   /** Returns whether all events were sent. If not, the watch is held before the others. */
   #sendWhileRoom(events: readonly WatchEvent[]): boolean {
-    for (const part of partsOf(events, this.#outbox.streamBytesMax)) {
+    for (const part of partsOf(events, this.#outbox.all.streamBytesMax)) {
       const sizeBytes = bytesOf(part);
       const isClientBehind = this.#owner.backlog() !== Backlog.Small;
       if (!isClientBehind && this.#outbox.hasRoom(sizeBytes)) {

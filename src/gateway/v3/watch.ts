@@ -178,7 +178,7 @@ class WatchCall implements Receiver<WatchRequest>, WatchOwner {
 
   backlog(): Backlog {
     const { queuedBytes, outbox } = this.#call;
-    const bytesMax = outbox.streamBytesMax;
+    const bytesMax = outbox.all.streamBytesMax;
     if (queuedBytes <= bytesMax) return Backlog.Small;
     this.#isBehind = true;
     return queuedBytes <= 2 * bytesMax ? Backlog.Large : Backlog.Full;

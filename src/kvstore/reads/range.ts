@@ -19,6 +19,7 @@ import {
 import { MEMORY_PAIR_BYTES } from '../../../include/memory.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
 import { revisionBytes, storedValue } from '../records/revision.ts';
+import type { SortedKeys } from '../state/sorted-keys.ts';
 import type { StoreState } from '../state/store-state.ts';
 import { asOf, type Candidate, fetch, isGone, newestRevision } from './candidate.ts';
 import { countKeys } from './count.ts';
@@ -55,6 +56,7 @@ export function range(
  * @param current the store's revision when the request arrived; the default revision to read
  * @param parts restricts the read to these sorted subranges; undefined for the whole range
  * @param sortBytesMax most bytes of keys and values that a sort may consider
+ * @param orders keeps a sort for later pages; omitted in a transaction, whose revision may change
  */
 export function* readRange(
   budget: StepBudget,
@@ -63,6 +65,7 @@ export function* readRange(
   current: number,
   parts?: readonly KeySpan[],
   sortBytesMax: number = bytesMax,
+  orders?: SortedKeys,
 ): Steps<RangeResult | ErrorCode> {
   if (isSingleKey(request)) return readKey(budget.state(), request, bytesMax, current);
   const revision = request.revision <= 0 ? current : request.revision;
@@ -74,7 +77,7 @@ export function* readRange(
   if (!request.countOnly) {
     const isByKey = request.sortTarget === SortTarget.Key;
     const read = isByKey ? readInOrder : readSorted;
-    count = yield* read(budget, request, ranges, revision, pairs, bytesMax, sortBytesMax);
+    count = yield* read(budget, request, ranges, revision, pairs, bytesMax, sortBytesMax, orders);
     if (pairs.errorCode !== 0) return pairs.errorCode;
   }
   if (request.uncounted) count = 0;
@@ -176,8 +179,14 @@ function* readSorted(
   pairs: PairList,
   bytesMax: number,
   sortBytesMax: number,
+  orders: SortedKeys | undefined,
 ): Steps<number | undefined> {
-  const { limit, sortTarget, sortOrder } = request;
+  const { limit, sortTarget, sortOrder, hold } = request;
+  const known = hold && orders?.find(orderName(request, ranges, revision), hold.skipCount);
+  if (known !== undefined) {
+    yield* addAll(budget, pairs, revision, known, (key) => findKey(budget.state(), key, revision)!);
+    return undefined;
+  }
   const isLimitedByKey = limit > 0 && sortOrder === SortOrder.None && !hasFilter(request);
   const most = isLimitedByKey ? limit + 1 : Number.POSITIVE_INFINITY;
   const needsValues = sortTarget === SortTarget.Value;
@@ -215,15 +224,39 @@ function* readSorted(
   }
   if (pairs.errorCode !== 0) return undefined;
   const sorted = yield* sortCandidates(budget, candidates, sortTarget, sortOrder);
-  for (const candidate of sorted.slice(request.hold?.skipCount)) {
-    yield* yieldIfSpent(budget);
-    if (isGone(budget.state(), revision)) pairs.errorCode = ErrorCode.Compacted;
-    if (pairs.errorCode !== 0) break;
-    const isComplete = candidate.keyRecord !== undefined || needsValues;
-    const found = isComplete ? candidate : findKey(budget.state(), candidate.key, revision)!;
-    if (!addPair(budget, pairs, found)) break;
+  yield* addAll(budget, pairs, revision, sorted.slice(hold?.skipCount), (each) =>
+    each.keyRecord !== undefined || needsValues
+      ? each
+      : findKey(budget.state(), each.key, revision)!,
+  );
+  if (pairs.hasMore && pairs.kvs.length !== limit) {
+    const keys = sorted.map(({ key }) => key);
+    orders?.add(orderName(request, ranges, revision), revision, keys, bytesMax);
   }
   return candidates.length >= most ? undefined : visited;
+}
+
+/** Adds the candidates of sorted items, until the list is full. */
+function* addAll<Item>(
+  budget: StepBudget,
+  pairs: PairList,
+  revision: number,
+  items: Iterable<Item>,
+  candidateOf: (item: Item) => Candidate,
+): Steps<void> {
+  for (const item of items) {
+    yield* yieldIfSpent(budget);
+    if (isGone(budget.state(), revision)) pairs.errorCode = ErrorCode.Compacted;
+    if (pairs.errorCode !== 0 || !addPair(budget, pairs, candidateOf(item))) return;
+  }
+}
+
+/** Names everything on which the order of a range's keys depends. */
+function orderName(request: RangeRequest, ranges: readonly ScanBounds[], revision: number): string {
+  const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = request;
+  const filters = [minModRevision, maxModRevision, minCreateRevision, maxCreateRevision];
+  const bounds = ranges.map(({ from, to }) => [from?.toString('hex'), to?.toString('hex')]);
+  return [revision, request.sortTarget, request.sortOrder, request.limit, filters, bounds].join();
 }
 
 /** Returns the first `limit` + 1 candidates of the request's order, in key order. */

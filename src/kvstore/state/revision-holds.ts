@@ -16,6 +16,7 @@ import {
 } from '../../../include/kvstore.ts';
 import { unpooledCopy } from '../../base/unpooled-copy.ts';
 import { headMain } from '../records/key.ts';
+import { SortedKeys } from './sorted-keys.ts';
 
 /** The memory of a remembered tombstone, apart from its key. */
 const TOMBSTONE_BYTES = 256;
@@ -27,6 +28,7 @@ type Hold = { readonly revision: number; idleSinceMs: number | undefined };
 export class RevisionHolds {
   /** The oldest held revision. All revisions from there on can be read. */
   oldest: number = Number.POSITIVE_INFINITY;
+  readonly sorted: SortedKeys = new SortedKeys();
   readonly #holds = new Map<number, Hold>();
   /** By key and oldest first, the tombstones to which no stored record leads any more. */
   readonly #tombstones = new Map<string, Buffer[]>();
@@ -106,5 +108,6 @@ export class RevisionHolds {
       if (ends(hold)) this.#holds.delete(id);
       else this.oldest = Math.min(this.oldest, hold.revision);
     }
+    this.sorted.dropWhile((revision) => revision < this.oldest);
   }
 }

@@ -68,6 +68,7 @@ import { ConnectionQuota, type ConnectionsMax } from './quota.ts';
 import { RejectionLog } from './rejection-log.ts';
 import { addressOf } from './remote-name.ts';
 import { addTraffic, createTraffic, type Traffic } from './traffic.ts';
+import { OVERFULL_MULTIPLE } from './unread-budget.ts';
 import { findSlowest } from './unread-replies.ts';
 
 const CLIENTS_MAX: ConnectionsMax = {
@@ -321,7 +322,7 @@ export class Server {
     for (const connection of this.#connections) connection.tick();
     const { clientsQueuedBytesMax = CLIENTS_QUEUED_BYTES_MAX } = this.#options;
     for (;;) {
-      const slowest = findSlowest(this.#connections, 2 * clientsQueuedBytesMax);
+      const slowest = findSlowest(this.#connections, OVERFULL_MULTIPLE * clientsQueuedBytesMax);
       if (slowest === undefined) return;
       const detail =
         `${slowest.queuedBytes} bytes of responses are unread and the node's send buffers are ` +

@@ -1,41 +1,28 @@
 /**
- * Bounds the replies and events that a node's native clients leave unread. A large message is
- * produced only while there is room for it, and otherwise waits. Small ones never wait for other
- * clients. A client that reads nothing loses its connection (CLIENT_STALL_MAX_MS).
- *
- * The reply to a write cannot wait, so `findSlowest` is the last resort against those.
+ * Counts the replies and events that a node's native clients leave unread (unread-budget.ts).
  */
 
 import { SMALL_MESSAGE_BYTES } from '../../../include/memory.ts';
-import {
-  CLIENT_QUEUED_BYTES_PAUSE,
-  ConnectionRole,
-  WRITE_BATCH_BYTES,
-} from '../../../include/rpc.ts';
+import { ConnectionRole } from '../../../include/rpc.ts';
 import type { Connection } from './connection.ts';
 import { CLIENT_LIMITS } from './limits.ts';
+import { UnreadBudget } from './unread-budget.ts';
 
 /** The connection fields that findSlowest uses. */
 export type Unread = Pick<Connection, 'hello' | 'isClosed' | 'queuedBytes' | 'stalledTicks'>;
 
 /** Decides whether there is room for a message to a native client. */
-export class UnreadReplies {
-  readonly #bytesMax: number;
+export class UnreadReplies extends UnreadBudget {
   /** The connections that may have more than a small message queued, with their counted bytes. */
   readonly #holders = new Map<Connection, number>();
-  #sumBytes = 0;
   /** The connection that asked last. Its message is counted before the next one. */
   #last: Connection | undefined;
   #isAwaited = false;
 
-  constructor(bytesMax: number) {
-    this.#bytesMax = bytesMax;
-  }
-
   /** Counts a connection's current backlog. Each tick counts it again, until it has been read. */
   track(connection: Connection): void {
     const bytes = connection.isClosed ? 0 : connection.queuedBytes;
-    this.#sumBytes += bytes - (this.#holders.get(connection) ?? 0);
+    this.usedBytes += bytes - (this.#holders.get(connection) ?? 0);
     if (bytes > 0) this.#holders.set(connection, bytes);
     else this.#holders.delete(connection);
   }
@@ -47,10 +34,9 @@ export class UnreadReplies {
     if (this.#last !== undefined) this.track(this.#last);
     this.#last = connection;
     this.track(connection);
-    // Clients that are behind, and then huge replies, leave room for the others.
-    if (queuedBytes > WRITE_BATCH_BYTES) return this.#sumBytes < this.#bytesMax / 2;
-    const multiple = sizeBytes > CLIENT_QUEUED_BYTES_PAUSE ? 3 / 4 : 3 / 2;
-    const hasRoom = this.#sumBytes < multiple * this.#bytesMax;
+    // A native connection is one stream.
+    if (!this.hasSpare && queuedBytes > this.streamBytesMax) return false;
+    const hasRoom = this.admits(queuedBytes, sizeBytes);
     this.#isAwaited ||= !hasRoom;
     return hasRoom;
   }

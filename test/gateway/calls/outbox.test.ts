@@ -55,7 +55,7 @@ t.test("one client's small messages leave room for others, and wait their turn",
 });
 
 t.test('streams run ahead less and less as the room fills', async (t) => {
-  const aheadKib = [4, 5, 7, 12].map((count) => start(count).open().streamBytesMax / 1024);
+  const aheadKib = [4, 5, 7, 12].map((count) => start(count).all.streamBytesMax / 1024);
   t.strictSame(aheadKib, [4096, 96, 32, 16]);
 });
 

@@ -3,9 +3,9 @@
 import { type Client, PAGE_BYTES, type Page } from '../../../../include/client.ts';
 import type { KeyValue, Store } from '../../../../include/kvstore.ts';
 import { KvorumError } from '../../../../include/rpc.ts';
-import { keyAfter } from '../../../base/key-prefix.ts';
 import { outwaitRateLimit } from '../../../client/operations/retry.ts';
 import { rangeRequest } from '../../../client/requests/key-requests.ts';
+import { rangeAfter } from '../../../client/requests/range-cursor.ts';
 import { patientPages } from '../transfer/patient-pages.ts';
 
 /** Leases whose existence is remembered. */
@@ -88,7 +88,8 @@ function* savedPairs(store: Store, prefix: Buffer): Generator<KeyValue, undefine
     const page = store.range(request);
     if (typeof page === 'number') throw new KvorumError(page);
     yield* page.kvs;
-    if (!page.more) return;
-    request = { ...request, key: keyAfter(page.kvs.at(-1)!.key) };
+    const rest = rangeAfter(request, page);
+    if (rest === undefined) return;
+    request = rest;
   }
 }

@@ -10,14 +10,15 @@ import { RangeResponse, ResponseOp, TxnResponse } from '../../../etcd/schema/kv.
 import { KeyValue } from '../../../etcd/schema/mvccpb.ts';
 import { pairOf } from '../kv-responses.ts';
 
-/** The encoded pairs of one range, which are not in memory. */
-export type Gap = {
-  readonly firstPage: RangeRequest;
-  /** The CRC-32 of each page. */
-  readonly checksums: readonly number[];
-  /** The bytes of all pages. */
+/** A page that has been measured: its request, and the length and CRC-32 of its encoded pairs. */
+export type Page = {
+  readonly request: RangeRequest;
   readonly length: number;
+  readonly checksum: number;
 };
+
+/** The encoded pairs of one range, which need not be in memory. */
+export type Gap = { readonly pages: readonly Page[]; readonly length: number };
 
 /** A part of an encoded response. */
 export type Part = Buffer | Gap;
@@ -29,7 +30,7 @@ export type Outline = RangeResponse | TxnResponse;
 export type Gaps = ReadonlyMap<RangeResponse, Gap>;
 
 /** Returns the total bytes of parts. */
-export function lengthOf(parts: readonly Part[]): number {
+export function lengthOf(parts: readonly (Part | Page)[]): number {
   return parts.reduce((sum, { length }) => sum + length, 0);
 }
 

@@ -2,31 +2,30 @@
  * Sends one Range or read-only Txn response of any size, from one revision, in bounded memory and
  * at the client's pace.
  *
- * A gRPC message begins with its length, so the pages are read twice: to measure them, and to send
- * them. The node holds the revision meanwhile (RangeHold). A page is in memory only during the
- * response's turn (page-turns.ts). It goes to the transport in small copies, so that a client that
- * stops reading keeps only one of those.
+ * A gRPC message begins with its length, so all pages are measured first. Those that fit into spare
+ * memory are kept. The others are read again when the client is ready for them, and the node holds
+ * the revision meanwhile (RangeHold). Responses take turns at being measured, so that a burst of
+ * them finishes in order. Sending needs no turn, so a slow client never has one.
  *
  * Invariant: a page is sent only if it equals the page that was measured.
  */
 
 import { randomInt } from 'node:crypto';
 import { crc32 } from 'node:zlib';
-import { GrpcCode, PAGED_RESPONSE_BYTES, STREAM_PAGE_BYTES } from '../../../../include/gateway.ts';
+import { GrpcCode, PAGED_RESPONSE_BYTES } from '../../../../include/gateway.ts';
 import {
   OpKind,
   type RangeHold,
   type RangeRequest,
-  SortTarget,
   type TxnOp,
   type TxnRequest,
 } from '../../../../include/kvstore.ts';
 import { ErrorCode, FrameType, KvorumError, type RangeReply } from '../../../../include/rpc.ts';
 import { hasCode } from '../../../base/errors.ts';
 import { healthProbe } from '../../../base/health-probe.ts';
-import { rangeAfter } from '../../../client/operations/pages.ts';
+import { rangeAfter } from '../../../client/requests/range-cursor.ts';
 import type { RangeResponse } from '../../../etcd/schema/kv.ts';
-import { type Call, failCall, OK, RpcError } from '../../calls/call.ts';
+import { type Call, drained, OK, RpcError } from '../../calls/call.ts';
 import type { NodeClient } from '../../calls/node-client.ts';
 import { type Caller, GATEWAY_CALLER } from '../../calls/principal.ts';
 import { lastingPrincipal } from '../../calls/token-user.ts';
@@ -37,17 +36,17 @@ import {
   jsonParts,
   lengthOf,
   type Outline,
+  type Page,
   protobufParts,
 } from './layout.ts';
-import type { PageTurns, Turn } from './page-turns.ts';
 
 /** Milliseconds that a page may wait to begin. A timeout would waste all the pages before it. */
 const PAGE_TIMEOUT_MS = 60_000;
 
-/**
- * The size of the copies that the transport gets. A slow client may cost one read of a page for
- * each.
- */
+/** Bytes after which a huge response passes its turn on, and continues without one. */
+const TURN_BYTES = 8 * 1024 * 1024;
+
+/** The size of the parts that the transport gets. A client that stops reading keeps only one. */
 const SLICE_BYTES = 64 * 1024;
 
 /** The most that the length of a gRPC message can express. */
@@ -55,19 +54,14 @@ const RESPONSE_BYTES_MAX = 2 ** 32 - 1;
 
 const OVERTAKEN = 'kvorum: a compaction or a change of permissions interrupted the response; retry';
 
-/** A page in memory. `next` is the request for the page after it, if the response has one. */
-type Page = {
-  readonly request: RangeRequest;
-  readonly bytes: Buffer;
-  readonly checksum: number;
-  readonly more: boolean;
-  readonly next: RangeRequest | undefined;
-};
+/** Returns whether a page may wait for its client without spare memory. Encoding adds bytes. */
+export function isSmallPage(sizeBytes: number): boolean {
+  return sizeBytes <= 2 * PAGED_RESPONSE_BYTES;
+}
 
 /** One response that is read in pages. Its call must have `respondInParts`. */
 export class PagedResponse {
   readonly #node: NodeClient;
-  readonly #turns: PageTurns;
   readonly #call: Call<never>;
   readonly #isProtobuf: boolean;
   readonly #hold: RangeHold = {
@@ -77,93 +71,122 @@ export class PagedResponse {
     isReleased: false,
   };
   readonly #gaps = new Map<RangeResponse, Gap>();
+  /** The only references to pages' bytes that outlive a wait. They count as unread. */
+  readonly #kept = new Map<Page, Buffer>();
+  #measuredBytes = 0;
+  readonly #principal: Promise<Caller['principal']>;
   #caller: Caller;
-  #turn: Turn | undefined;
-  /** The only reference to the page that outlives a wait. */
-  #page: Page | undefined;
-  #wake = (): void => {};
+  #endClaim = (): void => {};
 
-  constructor(node: NodeClient, turns: PageTurns, call: Call<never>) {
+  constructor(node: NodeClient, call: Call<never>) {
     this.#node = node;
-    this.#turns = turns;
     this.#call = call;
     this.#caller = call;
+    this.#principal = lastingPrincipal(node, call);
     this.#isProtobuf = call.sendEncoded !== undefined;
-    call.onDrain = () => this.#wake();
   }
 
-  /** Serves the request once there is room, and ends the call. */
-  serve(request: RangeRequest | TxnRequest): void {
-    const call = this.#call;
-    const { origin, outbox, pendingRequests } = call;
-    const principal = lastingPrincipal(this.#node, call);
-    const run = async (): Promise<void> => {
-      try {
-        this.#caller = { principal: await principal, origin, outbox, pendingRequests };
-        await this.#send(await ('key' in request ? this.#range(request) : this.#txn(request)));
-        call.end(OK);
-      } catch (error) {
-        failCall(call, error);
-      } finally {
-        this.#endTurn();
-        // If the node cannot be reached, the hold expires.
-        await this.#sendHold({ ...this.#hold, isReleased: true }).catch(() => {});
-      }
-    };
-    const shed = (): void => failCall(call, new KvorumError(ErrorCode.TooManyRequests));
-    pendingRequests.add(outbox.reserve(PAGED_RESPONSE_BYTES, run, shed));
-    pendingRequests.add(() => this.#wake());
+  /** Serves a request in its turn. Ends the call, or rejects with the error that must end it. */
+  async serve(request: RangeRequest | TxnRequest): Promise<void> {
+    await this.#claim(true);
+    await this.#run(() => ('key' in request ? this.#range(request) : this.#txn(request)));
+  }
+
+  /** Like `serve`, for a range whose first page has been read into spare memory. */
+  resume(range: RangeRequest, first: RangeReply): Promise<void> {
+    const outline = rangeResponse(this.#node.header(first), { ...first, kvs: [] });
+    const pages: Page[] = [];
+    const rest = this.#addPage(pages, this.#pinned(range, first.revision), first, true);
+    return this.#run(() => this.#measure(rest, outline, pages));
+  }
+
+  async #run(measure: () => Promise<Outline>): Promise<void> {
+    const { origin, outbox, pendingRequests } = this.#call;
+    try {
+      this.#caller = { principal: await this.#principal, origin, outbox, pendingRequests };
+      await this.#send(await measure());
+      this.#call.end(OK);
+    } finally {
+      this.#endClaim();
+      for (const page of this.#kept.keys()) this.#drop(page);
+      // If the node cannot be reached, the hold expires.
+      this.#sendHold({ ...this.#hold, isReleased: true }).catch(() => {});
+    }
   }
 
   // ---- measuring ----
 
   async #range(range: RangeRequest): Promise<Outline> {
-    const reply = await this.#read({ ...range, countOnly: true, hold: this.#hold });
+    // The call's first read has had its ReadIndex round.
+    const count = { ...range, countOnly: true, serializable: true, hold: this.#hold };
+    const reply = await this.#read(count);
     const outline = rangeResponse(this.#node.header(reply), reply);
-    await this.#measure(range, outline, reply.revision);
-    return outline;
+    return this.#measure(this.#pinned(range, reply.revision), outline);
   }
 
   async #txn(txn: TxnRequest): Promise<Outline> {
     await this.#sendHold(this.#hold);
-    const reply = await this.#node.request(
-      { type: FrameType.Txn, body: counting(txn) },
-      this.#caller,
-    );
+    const body = counting(txn);
+    const reply = await this.#node.request({ type: FrameType.Txn, body }, this.#caller);
     const outline = txnResponse(this.#node.header(reply), reply);
     for (const [slot, op] of (reply.succeeded ? txn.success : txn.failure).entries()) {
-      const range = outline.responses[slot]!.response_range!;
-      if (op.kind === OpKind.Range) await this.#measure(op.request, range, reply.revision);
+      if (op.kind !== OpKind.Range) continue;
+      const range = this.#pinned(op.request, reply.revision);
+      await this.#measure(range, outline.responses[slot]!.response_range!);
     }
     return outline;
   }
 
-  /** Finds a range's gap and its `more`. */
-  async #measure(range: RangeRequest, outline: RangeResponse, current: number): Promise<void> {
-    const firstPage = {
-      ...range,
-      revision: range.revision > 0 ? range.revision : current,
-      // The node has applied that revision, so the pages need no ReadIndex round.
-      serializable: true,
-      uncounted: true,
-      pageBytes: STREAM_PAGE_BYTES,
-      asMessages: this.#isProtobuf,
-      hold: this.#hold,
-    };
-    const checksums: number[] = [];
-    let length = 0;
-    for (let request: RangeRequest | undefined = firstPage; request; request = this.#page!.next) {
-      await this.#load(request, false);
-      checksums.push(this.#page!.checksum);
-      length += this.#page!.bytes.length;
-      outline.more = this.#page!.more;
+  /** Fixes a range's revision. The node has applied it, so the pages need no ReadIndex round. */
+  #pinned(range: RangeRequest, current: number): RangeRequest {
+    const revision = range.revision > 0 ? range.revision : current;
+    const paging = { serializable: true, uncounted: true, asMessages: this.#isProtobuf };
+    return { ...range, ...paging, revision, hold: this.#hold };
+  }
+
+  /** Finds a range's gap and its `more`. @param pages those that precede `range` */
+  async #measure(
+    range: RangeRequest | undefined,
+    outline: RangeResponse,
+    pages: Page[] = [],
+  ): Promise<Outline> {
+    const { all } = this.#call.outbox;
+    for (let rest = range; rest !== undefined; ) {
+      const request = { ...rest, pageBytes: all.pageBytes() };
+      rest = await this.#read(request).then((reply) => {
+        outline.more = reply.more;
+        return this.#addPage(pages, request, reply, this.#measuredBytes < all.spareBytes);
+      });
     }
-    if (length > 0) this.#gaps.set(outline, { firstPage, checksums, length });
+    if (this.#caller.principal !== undefined) {
+      // A filtered range omits keys by the permissions at the time of each page.
+      const recount = { ...repeated(pages[0]!), countOnly: true, uncounted: false };
+      if ((await this.#read(recount)).count !== outline.count) throw overtaken();
+    }
+    if (lengthOf(pages) > 0) this.#gaps.set(outline, { pages, length: lengthOf(pages) });
+    return outline;
+  }
+
+  /** Measures a page, and returns the rest of its range. */
+  #addPage(
+    pages: Page[],
+    request: RangeRequest,
+    reply: RangeReply,
+    keeps: boolean,
+  ): RangeRequest | undefined {
+    const rest = rangeAfter(request, reply, extentOf(reply));
+    const bytes = encodePage(reply, rest === undefined);
+    pages.push({ request, length: bytes.length, checksum: keeps ? 0 : crc32(bytes) });
+    if (keeps) this.#keep(pages.at(-1)!, bytes);
+    this.#measuredBytes += bytes.length;
+    if (this.#measuredBytes > TURN_BYTES) this.#endClaim();
+    return rest;
   }
 
   // ---- sending ----
 
   async #send(outline: Outline): Promise<void> {
+    this.#endClaim();
     const parts = (this.#isProtobuf ? protobufParts : jsonParts)(outline, this.#gaps);
     const sizeBytes = lengthOf(parts);
     if (sizeBytes > RESPONSE_BYTES_MAX) throw new KvorumError(ErrorCode.ReplyTooLarge);
@@ -171,68 +194,68 @@ export class PagedResponse {
     const write = this.#call.respondInParts!(sizeBytes);
     for (const part of parts) {
       if (Buffer.isBuffer(part)) write(part);
-      else await this.#fill(part, write);
+      else
+        for (const page of part.pages)
+          await this.#sendPage(page, page === part.pages.at(-1), write);
     }
   }
 
-  async #fill({ firstPage, checksums }: Gap, write: (bytes: Buffer) => void): Promise<void> {
-    let request = firstPage;
-    for (const checksum of checksums) {
-      let offset = 0;
+  async #sendPage(page: Page, isLast: boolean, write: (bytes: Buffer) => void): Promise<void> {
+    const call = this.#call;
+    for (let offset = 0; offset < page.length; await drained(call)) {
+      const mayStay = this.#kept.has(page) || (await this.#readAgain(page, isLast));
+      if (call.isEnded) throw new KvorumError(ErrorCode.Cancelled);
       do {
-        await this.#drained();
-        await this.#load(request, true).catch((error) => {
-          throw hasCode(error, ErrorCode.Compacted) ? overtaken() : error;
-        });
-        if (this.#page!.checksum !== checksum) throw overtaken();
-        offset = this.#writeFrom(offset, write);
-      } while (offset < this.#page!.bytes.length);
-      request = this.#page!.next ?? request;
+        write(this.#slice(page, offset, mayStay));
+        offset += SLICE_BYTES;
+      } while (offset < page.length && call.queuedBytes === 0);
+      if (!mayStay) this.#drop(page);
     }
+    this.#drop(page);
   }
 
-  /** Writes as much of the page as the transport takes, and returns the new offset. */
-  #writeFrom(start: number, write: (bytes: Buffer) => void): number {
-    const { bytes } = this.#page!;
-    let offset = start;
-    for (; offset < bytes.length && this.#call.queuedBytes === 0; offset += SLICE_BYTES) {
-      write(Buffer.from(bytes.subarray(offset, offset + SLICE_BYTES)));
-    }
-    return offset;
+  #slice(page: Page, offset: number, isView: boolean): Buffer {
+    const view = this.#kept.get(page)!.subarray(offset, offset + SLICE_BYTES);
+    return isView ? view : Buffer.from(view);
   }
 
-  /** Waits for the client to read, and gives the page up if the turn ends meanwhile. */
-  async #drained(): Promise<void> {
-    if (this.#turn) this.#turn.blockedTicks = 0;
-    while (this.#call.queuedBytes > 0 && !this.#call.isEnded) {
-      if (this.#turn?.isOver()) this.#endTurn();
-      await new Promise<void>((resolve) => {
-        this.#wake = resolve;
-      });
-    }
-    if (this.#turn) this.#turn.blockedTicks = undefined;
-    if (this.#call.isEnded) throw new KvorumError(ErrorCode.Cancelled);
+  /** Brings a page into memory, and returns whether it may stay there until it has been sent. */
+  async #readAgain(page: Page, isLast: boolean): Promise<boolean> {
+    await this.#claim(false);
+    const reply = await this.#read(repeated(page)).catch((error) => {
+      throw hasCode(error, ErrorCode.Compacted) ? overtaken() : error;
+    });
+    this.#endClaim();
+    const bytes = encodePage(reply, isLast);
+    if (crc32(bytes) !== page.checksum) throw overtaken();
+    this.#keep(page, bytes);
+    return this.#call.outbox.all.hasSpare || isSmallPage(bytes.length);
   }
 
-  // ---- pages ----
+  // ---- memory and the node ----
 
-  /** Brings a page into memory, unless it is there. */
-  async #load(request: RangeRequest, isRepeated: boolean): Promise<void> {
-    if (this.#page?.request === request) return;
-    this.#page = undefined;
-    if (this.#turn?.isOver()) this.#endTurn();
-    this.#turn ??= await this.#turns.take();
-    this.#turn.onOver = () => this.#wake();
-    const reply = await this.#read({ ...request, hold: { ...request.hold!, isRepeated } });
-    const next = nextPage(request, reply);
-    const bytes = encodePage(reply, next === undefined);
-    this.#page = { request, bytes, checksum: crc32(bytes), more: reply.more, next };
+  /** Waits until room for a small page is reserved, which lasts until `#endClaim`. */
+  #claim(isTurn: boolean): Promise<void> {
+    const call = this.#call;
+    return new Promise((resolve, reject) => {
+      const fail = (code: ErrorCode): void => {
+        this.#endClaim();
+        reject(new KvorumError(code));
+      };
+      const shed = (): void => fail(ErrorCode.TooManyRequests);
+      this.#endClaim = call.outbox.reserve(PAGED_RESPONSE_BYTES, resolve, shed, isTurn);
+      call.onEnded = () => fail(ErrorCode.Cancelled);
+      if (call.isEnded) call.onEnded();
+    });
   }
 
-  #endTurn(): void {
-    this.#turn?.end();
-    this.#turn = undefined;
-    this.#page = undefined;
+  #keep(page: Page, bytes: Buffer): void {
+    this.#kept.set(page, bytes);
+    this.#call.outbox.all.charge(page.length);
+  }
+
+  #drop(page: Page): void {
+    if (this.#kept.delete(page)) this.#call.outbox.all.charge(-page.length);
   }
 
   #read(body: RangeRequest, caller: Caller = this.#caller): Promise<RangeReply> {
@@ -249,15 +272,8 @@ function overtaken(): RpcError {
   return new RpcError(GrpcCode.Unavailable, OVERTAKEN);
 }
 
-/** Returns the request for the next page, or undefined if the range or its limit has ended. */
-function nextPage(request: RangeRequest, page: RangeReply): RangeRequest | undefined {
-  if (!page.more) return undefined;
-  const { pairCount, lastKey } = extentOf(page);
-  const { limit, hold, sortTarget } = request;
-  const skipCount = hold!.skipCount + pairCount;
-  if (skipCount === limit) return undefined;
-  if (sortTarget !== SortTarget.Key) return { ...request, hold: { ...hold!, skipCount } };
-  return { ...rangeAfter(request, lastKey!), limit: limit > 0 ? limit - pairCount : 0 };
+function repeated({ request }: Page): RangeRequest {
+  return { ...request, hold: { ...request.hold!, isRepeated: true } };
 }
 
 /** Returns a transaction whose ranges only count their keys. */
