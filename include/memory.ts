@@ -47,6 +47,8 @@ export const LARGE_TASK_WAIT_MS_MAX = 30_000;
 export type MemoryBudget = {
   /** The memory that the limits were computed from. */
   readonly memoryBytes: number;
+  /** The memory that the server tries to stay below: that, or a lower `memory.high`. */
+  readonly pacedBytes: number;
   /** Keys and values of one response, plus 64 bytes per pair (RANGE_BYTES_MAX). */
   readonly responseBytesMax: number;
   /** Pairs of one range or deletion in a response. */

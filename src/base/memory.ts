@@ -16,31 +16,55 @@ import { LOG_KEPT_BYTES_MAX, RANGE_BYTES_MAX, WAL_KEPT_BYTES_MAX } from '../../i
 import { CLIENTS_QUEUED_BYTES_MAX } from '../../include/rpc.ts';
 import { cgroupLimitBytes } from './cgroup-limit.ts';
 
-/** Returns the limits for `memoryBytes`, or for the detected memory if that is not set. */
-export function memoryBudget(limits: Pick<Limits, 'memoryBytes'> | undefined): MemoryBudget {
+/**
+ * Returns the limits for `memoryBytes`, or for the detected memory if that is not set.
+ * @param highBytes lowers the limits that pace work, but none that rejects a response or a watch
+ */
+export function memoryBudget(
+  limits: Pick<Limits, 'memoryBytes'> | undefined,
+  highBytes: number = detectHighBytes(),
+): MemoryBudget {
   const memoryBytes = limits?.memoryBytes || detectMemoryBytes();
-  const share = Math.floor((memoryBytes - MEMORY_BASE_BYTES) / MEMORY_SHARE_DIVISOR);
+  const pacedBytes = Math.min(memoryBytes, highBytes);
+  const hardShare = shareOf(memoryBytes);
   const upTo = (bytesMax: number, shareCount: number = 1): number =>
-    Math.min(bytesMax, shareCount * Math.max(MEMORY_SHARE_BYTES_MIN, share));
+    Math.min(bytesMax, shareCount * shareOf(pacedBytes));
   return {
     memoryBytes,
-    responseBytesMax: upTo(RANGE_BYTES_MAX),
-    responsePairsMax: Math.floor(upTo(Number.POSITIVE_INFINITY) / MEMORY_PAIR_BYTES),
+    pacedBytes,
+    responseBytesMax: Math.min(RANGE_BYTES_MAX, hardShare),
+    responsePairsMax: Math.floor(hardShare / MEMORY_PAIR_BYTES),
     gatheredBytesMax: upTo(READS_BUFFERED_BYTES_MAX),
     clientsQueuedBytesMax: upTo(CLIENTS_QUEUED_BYTES_MAX, 2),
     unreadBytesMax: upTo(UNREAD_BYTES_MAX, 2),
     unfinishedBytesMax: upTo(UNFINISHED_BYTES_MAX),
-    watchesBytesMax: upTo(WATCHES_BYTES_MAX),
+    watchesBytesMax: Math.min(WATCHES_BYTES_MAX, hardShare),
     logKeptBytesMax: upTo(LOG_KEPT_BYTES_MAX),
     walKeptBytesMax: upTo(WAL_KEPT_BYTES_MAX, 3),
   };
 }
 
+/** Returns the limits without regard to `memory.high`. Only these may cut a client off. */
+export function hardMemoryBudget(limits: Pick<Limits, 'memoryBytes'> | undefined): MemoryBudget {
+  return memoryBudget(limits, Number.POSITIVE_INFINITY);
+}
+
+function shareOf(memoryBytes: number): number {
+  const share = Math.floor((memoryBytes - MEMORY_BASE_BYTES) / MEMORY_SHARE_DIVISOR);
+  return Math.max(MEMORY_SHARE_BYTES_MIN, share);
+}
+
 /** Read once, because the files cannot be opened while the process is out of descriptors. */
 let detectedBytes: number | undefined;
+let detectedHighBytes: number | undefined;
 
-/** Returns the cgroup's limit or the machine's memory, whichever is less. */
+/** Returns the cgroup's hard limit or the machine's memory, whichever is less. */
 export function detectMemoryBytes(): number {
-  detectedBytes ??= Math.min(cgroupLimitBytes(), totalmem());
+  detectedBytes ??= Math.min(cgroupLimitBytes('max'), totalmem());
   return detectedBytes;
+}
+
+function detectHighBytes(): number {
+  detectedHighBytes ??= cgroupLimitBytes('high');
+  return detectedHighBytes;
 }

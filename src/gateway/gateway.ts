@@ -11,6 +11,7 @@ import {
   etcdRelease,
 } from '../../include/gateway.ts';
 import type { Log } from '../../include/log.ts';
+import { hardMemoryBudget } from '../base/memory.ts';
 import { Passwords } from '../base/passwords/passwords.ts';
 import { logAcceptErrors } from '../rpc/connections/network-error.ts';
 import type { ConnectionsMax } from '../rpc/connections/quota.ts';
@@ -164,7 +165,8 @@ function createOutboxes(
     log.warn('unread stream ended', { remote, unreadBytes, remedy });
   };
   const unreadBytesMax = memory.unreadBytesMax / place.count;
-  return new Outboxes(clock, { unreadBytesMax, idOf: notices?.idOf, onEvict });
+  const hardBytesMax = hardMemoryBudget(memory).unreadBytesMax / place.count;
+  return new Outboxes(clock, { unreadBytesMax, hardBytesMax, idOf: notices?.idOf, onEvict });
 }
 
 function addServices(

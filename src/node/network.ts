@@ -37,7 +37,7 @@ import type { TlsNodeSettings } from '../../include/tls.ts';
 import { assert } from '../base/assert.ts';
 import type { Clock } from '../base/clock.ts';
 import { messageOf } from '../base/errors.ts';
-import { memoryBudget } from '../base/memory.ts';
+import { hardMemoryBudget } from '../base/memory.ts';
 import { counter } from '../base/metrics.ts';
 import type { Random } from '../base/random.ts';
 import type { Store } from '../kvstore/store.ts';
@@ -233,7 +233,7 @@ export class Network {
       nodeId: selfId,
       ...(connectionsMax === undefined ? {} : { connectionsMax }),
       limits,
-      clientsQueuedBytesMax: memoryBudget(limits).clientsQueuedBytesMax,
+      clientsQueuedBytesMax: hardMemoryBudget(limits).clientsQueuedBytesMax,
       clock,
       flushQueue: this.#flushQueue,
       log,

@@ -285,8 +285,8 @@ function listenAddressOf(options: NodeOptions, { roster }: Configuration): Membe
 }
 
 function createMachine({ limits }: NodeOptions): NodeMachine {
-  const { memoryBytes, responseBytesMax, responsePairsMax, watchesBytesMax } = memoryBudget(limits);
-  const limitBytes = Math.min(memoryBytes, detectMemoryBytes());
+  const { pacedBytes, responseBytesMax, responsePairsMax, watchesBytesMax } = memoryBudget(limits);
+  const limitBytes = Math.min(pacedBytes, detectMemoryBytes());
   const storeLimits = { ...STORE_LIMITS, responseBytesMax, responsePairsMax, watchesBytesMax };
   return {
     random: createRandom(generateSeed()),

@@ -2,9 +2,10 @@
 
 import t from 'tap';
 import { cgroupLimitBytes } from '../../src/base/cgroup-limit.ts';
+import { memoryBudget } from '../../src/base/memory.ts';
 
-const limitOf = (own, files) =>
-  cgroupLimitBytes((path) =>
+const limitOf = (own, files, kind = 'max') =>
+  cgroupLimitBytes(kind, (path) =>
     path === '/proc/self/cgroup' ? own : (files[path.replace('/sys/fs/cgroup/', '')] ?? ''),
   );
 
@@ -27,4 +28,19 @@ t.test('version 1: the inherited limit applies, and not the soft one', async (t)
 
 t.test('without cgroups there is no limit', async (t) => {
   t.equal(limitOf('', {}), Number.POSITIVE_INFINITY);
+});
+
+t.test('memory.high is inherited, and version 1 has none', async (t) => {
+  const files = { 'a/memory.high': '100\n', 'a/b/memory.high': 'max\n', 'a/memory.max': '500\n' };
+  t.equal(limitOf('0::/a/b\n', files, 'high'), 100);
+  t.equal(limitOf('4:memory:/\n', { 'memory/memory.limit_in_bytes': '9' }, 'high'), Infinity);
+});
+
+t.test('memory.high lowers every limit but those that reject a response or a watch', async (t) => {
+  const [high, memoryBytes] = [384 * 2 ** 20, 2 ** 34];
+  const { responseBytesMax, responsePairsMax, watchesBytesMax } = memoryBudget({ memoryBytes });
+  t.strictSame(memoryBudget({ memoryBytes }, high), {
+    ...memoryBudget({ memoryBytes: high }),
+    ...{ memoryBytes, responseBytesMax, responsePairsMax, watchesBytesMax },
+  });
 });

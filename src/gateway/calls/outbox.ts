@@ -126,6 +126,8 @@ export class Outbox implements Unread {
 export type OutboxesOptions = {
   /** Defaults to UNREAD_BYTES_MAX. */
   readonly unreadBytesMax?: number;
+  /** The limit of which OVERFULL_MULTIPLE cuts a client off, if that is higher. */
+  readonly hardBytesMax?: number;
   readonly idOf?: ((socket: object) => number | undefined) | undefined;
   /** Called before a stream or connection is ended to free its memory. */
   readonly onEvict?: (remote: string, unreadBytes: number) => void;
@@ -235,7 +237,8 @@ export class Outboxes extends UnreadBudget {
   }
 
   get #isOverfull(): boolean {
-    const excessBytes = this.usedBytes - this.#reservedBytes - OVERFULL_MULTIPLE * this.bytesMax;
+    const { hardBytesMax = this.bytesMax } = this.options;
+    const excessBytes = this.usedBytes - this.#reservedBytes - OVERFULL_MULTIPLE * hardBytesMax;
     return excessBytes > 0 && excessBytes > this.largestBytes;
   }
 

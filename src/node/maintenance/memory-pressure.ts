@@ -1,5 +1,5 @@
 /**
- * Tells a member that its process is near the memory limit at which the kernel would kill it.
+ * Tells a member that its process is near the limit at which the kernel kills or throttles it.
  *
  * The member then keeps few writes in flight and flushes them in small batches, and runs its
  * snapshots and defragmentations one after the other. Nothing is stopped altogether: the allocator

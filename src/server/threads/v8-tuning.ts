@@ -105,7 +105,8 @@ export function tuneV8(
   clock: Pick<Clock, 'after' | 'every'> = createSystemClock(),
 ): void {
   clock.after(TUNING_DELAY_MS, () => {
-    const { memoryBytes, responseBytesMax } = memoryBudget(limits);
+    const memoryBytes = memoryBudget(limits).pacedBytes;
+    const { responseBytesMax } = memoryBudget({ memoryBytes });
     const flags = runtimeFlags(memoryBytes);
     if (flags.length === 0) return;
     // In one call, V8 would ignore all flags after an unknown one.
