@@ -211,6 +211,13 @@ class Http1Exchange implements Exchange {
 
   write(part: string | Buffer): void {
     if (this.#response.writableEnded) return;
+    // Unless the socket is corked already, Node.js merges the writes of one tick into one chunk.
+    // Some clients, such as etcd3gw, parse each chunk as one message.
+    const { socket } = this.#response;
+    if (socket?.writableCorked === 0) {
+      socket.cork();
+      process.nextTick(() => socket.uncork());
+    }
     this.#response.write(part);
     this.#pipeline.changed();
   }
