@@ -8,13 +8,13 @@ import { until } from '../wait.ts';
 
 const MB = 1_000_000;
 const FAST = Number.POSITIVE_INFINITY;
-const DATA = { key: Buffer.from('data/'), range_end: Buffer.from('data0') };
+export const DATA = { key: Buffer.from('data/'), range_end: Buffer.from('data0') };
 
-const times = (length, run) => Promise.all(Array.from({ length }, (_, slot) => run(slot)));
+export const times = (length, run) => Promise.all(Array.from({ length }, (_, slot) => run(slot)));
 const keyOf = (slot) => Buffer.from(`data/${String(slot).padStart(7, '0')}`);
 
 /** Stores keys in order. Returns the SHA-1 of what etcdctl prints for them, after `heading`. */
-async function fill(stage, count, valueBytes, heading = '') {
+export async function fill(stage, count, valueBytes, heading = '') {
   const { kv } = stage.client(stage);
   const hash = createHash('sha1').update(heading);
   const batch = Math.min(100, Math.ceil(MB / 2 / valueBytes));

@@ -141,3 +141,23 @@ t.test('at twice the limit, the longest-stalled client is disconnected', async (
   holders[1].setQueuedBytes(1_000);
   t.equal(holders[1].queuedBytes, 0, 'a closed outbox is empty');
 });
+
+t.test(
+  'turns go in order of arrival, one per connection, and nothing else waits for them',
+  async (t) => {
+    const { open, clock, cut } = start(1);
+    const [busy, begun] = [open(), []];
+    const ends = [busy, busy, open(), open(), open()].map((outbox, n) =>
+      outbox.reserve(1, () => begun.push(n), undefined, n < 4),
+    );
+    await nextTick();
+    t.strictSame(begun, [0, 2, 4]);
+    clock.advance(2 * CLIENT_STALL_MAX_MS);
+    t.strictSame(cut, [], 'a wait for a turn is no reason to cut a stalled client off');
+    for (const n of [2, 0]) {
+      ends[n]();
+      await nextTick();
+    }
+    t.strictSame(begun, [0, 2, 4, 3, 1]);
+  },
+);

@@ -10,6 +10,7 @@ import { AuthService } from '../../../src/etcd/schema/auth.ts';
 import { KVService, RangeRequest, RequestOp, TxnRequest } from '../../../src/etcd/schema/kv.ts';
 import { rangeRequest, txnRequest } from '../../../src/gateway/v3/kv-requests.ts';
 import { rangeResponse, txnResponse } from '../../../src/gateway/v3/kv-responses.ts';
+import { SortedKeys } from '../../../src/kvstore/state/sorted-keys.ts';
 import { PacedClient } from '../../conformance/paced-client.ts';
 import { clientOf } from '../../node/admit/auth-fixture.ts';
 import { until } from '../../wait.ts';
@@ -110,4 +111,42 @@ t.test("a list needs its user's permission until its end", async (t) => {
   const { revision } = await root.put('k', '');
   await root.compact(revision);
   await until(() => store.compactedPhysically() === revision);
+});
+
+/** Counts the pairs that the node sends to its gateway during a call, and its sorts. */
+async function costOf(t, { grpc, toldBytes }, request) {
+  const sorts = t.capture(SortedKeys.prototype, 'add', SortedKeys.prototype.add);
+  const beforeBytes = toldBytes();
+  const { kvs } = await grpc.call(KVService.Range, { ...BIG, ...request });
+  const readCount = Math.round((toldBytes() - beforeBytes) / 300_000);
+  return { pairCount: kvs.length, readCount, sortCount: sorts().length };
+}
+
+t.test('a list that fits into spare memory is read once, also after cancelled ones', async (t) => {
+  const started = await start(t);
+  const { grpc, client, store } = started;
+  const paused = Array.from({ length: 6 }, () => grpc.start(KVService.Range, BIG));
+  await Promise.all(paused.map((call) => call.started));
+  t.has(await costOf(t, started, { limit: 20 }), { pairCount: 20 }, 'paused lists block no other');
+  for (const call of paused) call.cancel();
+  const { revision } = await client.put('k', '');
+  await client.compact(revision);
+  await until(() => store.compactedPhysically() === revision);
+  t.has(await costOf(t, started, { limit: 20 }), { pairCount: 20, readCount: 20 });
+});
+
+t.test('a list in pages is sorted once', async (t) => {
+  t.has(await costOf(t, await start(t), { sort_target: 3 }), { pairCount: COUNT, sortCount: 1 });
+});
+
+t.test('a list starts again if a compaction follows its first page', async (t) => {
+  const { grpc, client, member } = await start(t);
+  const { readServer } = member;
+  readServer.serveLocal = async (read) => {
+    delete readServer.serveLocal;
+    await client.compact((await client.delete('big/0')).revision);
+    readServer.serveLocal(read);
+  };
+  const { kvs, count } = await grpc.call(KVService.Range, BIG);
+  t.strictSame([kvs.length, count], [COUNT - 1, COUNT - 1]);
 });

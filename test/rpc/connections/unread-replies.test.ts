@@ -61,7 +61,7 @@ t.test('the cost of hasRoom does not grow with the number of clients', async (t)
   for (const client of clients) if (replies.hasRoom(client, 100_000)) client.bytes = 100_000;
   t.equal(clients.filter(({ bytes }) => bytes > 0).length, 600);
   t.ok(lookCount <= 3 * clients.length, `${lookCount} looks`);
-  clients[0].bytes = 1;
+  for (const client of clients.slice(0, 2)) client.bytes = 50_000;
   replies.tick();
   t.ok(replies.hasRoom(clients.at(-1), 100_000), 'a partial read makes room');
 });
