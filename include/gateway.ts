@@ -69,10 +69,10 @@ export const MESSAGE_BYTES_MAX = 2_097_152;
 export const UNFINISHED_BYTES_MAX = 256 * 1024 * 1024;
 
 /**
- * Milliseconds that the gateway waits for its node to respond (etcd: 5 s + 2 election timeouts).
- * A range may take longer.
+ * Milliseconds that the gateway waits for its node to respond, in addition to two election
+ * timeouts, as in etcd. A range may take longer.
  */
-export const GATEWAY_TIMEOUT_MS = 7_000;
+export const GATEWAY_TIMEOUT_MS = 5_000;
 
 /**
  * Milliseconds that the gateway waits for its node to complete a login. A login may queue behind
@@ -91,11 +91,6 @@ export const PHYSICAL_COMPACTION_TIMEOUT_MS = 24 * 3_600_000;
  * the longest that one of its event-loop iterations may take.
  */
 export const LIVE_TIMEOUT_MS = 2_000;
-
-/**
- * Milliseconds within which a linearizable read must succeed for a node to be ready, as in etcd.
- */
-export const READY_TIMEOUT_MS = GATEWAY_TIMEOUT_MS;
 
 /** Milliseconds that the gateway waits for its node's metrics. Scrapes time out after 10 s. */
 export const METRICS_TIMEOUT_MS = 5_000;

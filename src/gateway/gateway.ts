@@ -59,8 +59,6 @@ export type GatewayOptions = NodeClientOptions & {
   readonly hasV2?: boolean | undefined;
   /** The etcd release that the gateway reports. Defaults to ETCD_VERSION. */
   readonly release?: EtcdRelease | undefined;
-  /** The node's election timeout. Defaults to ELECTION_MS. */
-  readonly electionMs?: number;
   /** Whether to serve the web UI at /ui/. */
   readonly hasUi?: boolean | undefined;
   /** HTTP access rules. Defaults to OPEN_ACCESS. */

@@ -69,7 +69,8 @@ export type Call<LinkType> = BagItem & {
   readonly kind: CallKind;
   /** The only node to use; undefined for any node. */
   readonly only: LinkType | undefined;
-  readonly startedMs: number;
+  /** When its timeout began. */
+  startedMs: number;
   /** The timeout; Infinity for the client's internal calls. */
   timeoutMs: number;
   /** Receives the reply and the link that delivered it. */

@@ -8,6 +8,7 @@ import { DIAL_TIMEOUT_MS } from '../../../include/client.ts';
 import { GATEWAY_TIMEOUT_MS } from '../../../include/gateway.ts';
 import { CLUSTER } from '../../../include/kvstore.ts';
 import { LIMITS, type Limits } from '../../../include/limits.ts';
+import { ELECTION_MS } from '../../../include/node.ts';
 import {
   ANONYMOUS,
   type ForwardedPrincipal,
@@ -54,6 +55,8 @@ export type MemberClientOptions = MemberTransportOptions & {
   readonly secret?: string | undefined;
   /** Whether to forward client addresses to nodes, for their audit log. */
   readonly forwardsOrigins?: boolean | undefined;
+  /** The node's election timeout. Defaults to ELECTION_MS. */
+  readonly electionMs?: number | undefined;
   /** Defaults to LIMITS. */
   readonly limits?: Limits | undefined;
 };
@@ -68,6 +71,8 @@ export class MemberClient {
   readonly endpoint: Endpoint;
   /** The node's configured limits. */
   readonly limits: Limits;
+  /** The timeout of an ordinary request. */
+  readonly timeoutMs: number;
   readonly #dialer: MemberTransport;
   readonly #openOwn: MemberClientOptions['openOwn'];
   readonly #forwardsOrigins: boolean;
@@ -76,6 +81,7 @@ export class MemberClient {
     const { clock, random, secret, limits = LIMITS, forwardsOrigins = false } = options;
     this.clock = clock;
     this.limits = limits;
+    this.timeoutMs = GATEWAY_TIMEOUT_MS + 2 * (options.electionMs ?? ELECTION_MS);
     this.endpoint = parseEndpoint(options.endpoint);
     this.#dialer = openMemberTransport(this.endpoint, options);
     this.openStream = this.#dialer.open;
@@ -104,7 +110,7 @@ export class MemberClient {
    */
   requestLocal<Type extends RequestType>(
     request: { readonly type: Type } & Requests[Type],
-    timeoutMs: number = GATEWAY_TIMEOUT_MS,
+    timeoutMs: number = this.timeoutMs,
     caller: Sender = MEMBER_SENDER,
   ): Promise<Replies[Type]> {
     return this.requestAt<Type>(this.endpoint, request, timeoutMs, caller);

@@ -139,10 +139,13 @@ export class Router implements LinkOwner {
     const dispatcher = this.#dispatcher;
     if (dispatcher.sessions.retryInNewSession(call, error)) return;
     if (retryAfterLogin(dispatcher, link, call, error)) return;
-    const isFinal = isOnlyFor(call, link) || this.#nodes.isFinal(error.code, call.request);
+    const isFinal = isOnlyFor(call, link) || this.#nodes.isFinal(error.code);
     if (isFinal || !mayRetry(call, error)) return dispatcher.fail(call, rejectedError(call, error));
     if (error.retry === Retry.Unknown) call.isOutcomeUnknown = true;
     link.recordFailure(error.message, this.clock.nowMs());
+    // A gateway has no other node. As in etcd, its reads wait for a snapshot however long it takes.
+    if (error.code === ErrorCode.SnapshotFailed && this.options.awaitsReads)
+      call.startedMs = this.clock.nowMs();
     // Stay with a node that is only busy; fail over from one that cannot serve.
     const isBusy = error.code === ErrorCode.TooManyRequests || error.code === ErrorCode.RateLimited;
     if (!isBusy) this.#nodes.failOverFrom(link);

@@ -6,7 +6,6 @@
  * in the gateway's session, so a write with an unknown outcome is retried until it times out.
  */
 
-import { GATEWAY_TIMEOUT_MS } from '../../../include/gateway.ts';
 import type { MemoryBudget } from '../../../include/memory.ts';
 import type { NodeId, NodeStatus } from '../../../include/node.ts';
 import {
@@ -105,7 +104,7 @@ export class NodeClient extends MemberClient {
     resolve: (reply: Replies[Type]) => void,
     reject: (error: KvorumError) => void,
     caller: Caller,
-    timeoutMs = GATEWAY_TIMEOUT_MS,
+    timeoutMs = this.timeoutMs,
   ): void {
     const { pendingRequests } = caller;
     const settle = (reply: Replies[Type]): void => {
@@ -130,7 +129,7 @@ export class NodeClient extends MemberClient {
   request<Type extends RequestType>(
     request: { readonly type: Type } & Requests[Type],
     caller: Caller,
-    timeoutMs = GATEWAY_TIMEOUT_MS,
+    timeoutMs = this.timeoutMs,
   ): Promise<Replies[Type]> {
     return new Promise((resolve, reject) => {
       this.send<Type>(request, resolve, reject, caller, timeoutMs);
@@ -217,7 +216,7 @@ export class NodeClient extends MemberClient {
     this.router.start(
       this.withCaller(GATEWAY_CALLER, { type }),
       this.endpoint,
-      hasWatches ? Number.POSITIVE_INFINITY : GATEWAY_TIMEOUT_MS,
+      hasWatches ? Number.POSITIVE_INFINITY : this.timeoutMs,
       ({ body }) => resolve(body.revision),
       reject,
     );

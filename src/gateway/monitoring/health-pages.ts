@@ -14,7 +14,7 @@
  * Each check also has its own subpath. `?exclude=CHECK` skips a check, and `?verbose` lists each.
  */
 
-import { LIVE_TIMEOUT_MS, READY_TIMEOUT_MS } from '../../../include/gateway.ts';
+import { LIVE_TIMEOUT_MS } from '../../../include/gateway.ts';
 import { ALARM_KIND_NAMES, AlarmKind } from '../../../include/kvstore.ts';
 import { NO_NODE } from '../../../include/node.ts';
 import { FrameType, supports } from '../../../include/rpc.ts';
@@ -46,7 +46,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
     }
   },
   serializable_read: (node) => probeRead(node, 'serializable', LIVE_TIMEOUT_MS),
-  linearizable_read: (node) => probeRead(node, 'linearizable', READY_TIMEOUT_MS),
+  linearizable_read: (node) => probeRead(node, 'linearizable', node.timeoutMs),
   non_learner: async (node) => {
     const { isLearner } = await node.requestLocal({ type: FrameType.Status }, LIVE_TIMEOUT_MS);
     if (isLearner) throw new Error('the member is a learner');
@@ -171,7 +171,7 @@ async function unhealthyReason(
     if (alarm !== undefined) return `ALARM ${alarm}`;
     if (status.leader === NO_NODE && !isSerializable) return 'RAFT NO LEADER';
     if (isSerializable) await probeRead(node, 'serializable', LIVE_TIMEOUT_MS);
-    else await probeRead(node, 'linearizable', READY_TIMEOUT_MS);
+    else await probeRead(node, 'linearizable', node.timeoutMs);
     return '';
   } catch (error) {
     return `RANGE ERROR:${messageOf(error)}`;

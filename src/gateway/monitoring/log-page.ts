@@ -1,6 +1,6 @@
 /** `PUT /config/local/log` with `{"Level":"DEBUG"}` sets the node's log level, as in etcd 3.4. */
 
-import { GATEWAY_TIMEOUT_MS, HTTP_STATUS } from '../../../include/gateway.ts';
+import { HTTP_STATUS } from '../../../include/gateway.ts';
 import { LOG_LEVELS } from '../../../include/log.ts';
 import { FrameType } from '../../../include/rpc.ts';
 import { parseJsonObject } from '../../base/objects.ts';
@@ -33,7 +33,7 @@ async function setLevel(node: NodeClient, exchange: Exchange, text: string): Pro
   if (level === undefined) return respondBadRequest(exchange, `Invalid log level ${named}`);
   try {
     const principal = principalFromToken(undefined, exchange.header('authorization'));
-    await node.requestLocal({ type: FrameType.LogLevel, body: { level } }, GATEWAY_TIMEOUT_MS, {
+    await node.requestLocal({ type: FrameType.LogLevel, body: { level } }, node.timeoutMs, {
       principal,
       origin: exchange.origin,
     });

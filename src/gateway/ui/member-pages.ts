@@ -8,7 +8,7 @@
  */
 
 import type { MemberChange } from '../../../include/client.ts';
-import { GATEWAY_TIMEOUT_MS, GrpcCode } from '../../../include/gateway.ts';
+import { GrpcCode } from '../../../include/gateway.ts';
 import { LOG_LEVELS } from '../../../include/log.ts';
 import { FrameType } from '../../../include/rpc.ts';
 import { parseEndpoint } from '../../client/routing/endpoint.ts';
@@ -67,7 +67,7 @@ export function setLevel(
     const request = { type: FrameType.LogLevel, body: { level } } as const;
     const endpoints = (await findAddresses()).map((place) => parseEndpoint(place));
     await Promise.all(
-      endpoints.map((place) => node.requestAt(place, request, GATEWAY_TIMEOUT_MS, caller)),
+      endpoints.map((place) => node.requestAt(place, request, node.timeoutMs, caller)),
     );
   });
 }

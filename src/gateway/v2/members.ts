@@ -1,6 +1,5 @@
 /** `/v2/members` and `/v2/machines`: lists and changes the cluster's membership. */
 
-import { GATEWAY_TIMEOUT_MS } from '../../../include/gateway.ts';
 import type { NodeId } from '../../../include/node.ts';
 import { ErrorCode, FrameType, type MembersReport } from '../../../include/rpc.ts';
 import { messageOf } from '../../base/errors.ts';
@@ -41,7 +40,7 @@ export async function listMachines(node: NodeClient): Promise<string> {
 
 /** Returns the leader. */
 export async function getLeader(node: NodeClient): Promise<Json> {
-  const { leader } = await node.requestLocal({ type: FrameType.Status }, GATEWAY_TIMEOUT_MS);
+  const { leader } = await node.requestLocal({ type: FrameType.Status });
   const id = memberIdOf(node.clusterId, leader);
   const members = id === 0n ? [] : membersOf(node, await report(node));
   const found = members.find((each) => each.ID === id);
@@ -79,7 +78,7 @@ export async function removeMember(node: NodeClient, caller: Caller, name: strin
 }
 
 function report(node: NodeClient): Promise<MembersReport> {
-  return node.requestLocal(KNOWN_MEMBERS, GATEWAY_TIMEOUT_MS, GATEWAY_CALLER);
+  return node.requestLocal(KNOWN_MEMBERS, node.timeoutMs, GATEWAY_CALLER);
 }
 
 /** Returns the node ID for a hexadecimal member ID. */

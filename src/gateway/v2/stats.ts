@@ -3,7 +3,6 @@
  * etcd statistics that kvorum does not collect are omitted. `/metrics` has all of a node's metrics.
  */
 
-import { GATEWAY_TIMEOUT_MS } from '../../../include/gateway.ts';
 import { type V2Action, V2Method, type V2WriteRequest } from '../../../include/kvstore.ts';
 import { MetricKind } from '../../../include/metrics.ts';
 import { NO_NODE, type NodeId, Role } from '../../../include/node.ts';
@@ -81,8 +80,8 @@ export function countedAs(action: V2Action): Counted {
 /** Returns `/v2/stats/self` as JSON. @param startedMs the member's wall-clock start time */
 export async function getSelfStats(node: NodeClient, startedMs: number): Promise<string> {
   const [status, report] = await Promise.all([
-    node.requestLocal({ type: FrameType.Status }, GATEWAY_TIMEOUT_MS),
-    node.requestLocal(KNOWN_MEMBERS, GATEWAY_TIMEOUT_MS),
+    node.requestLocal({ type: FrameType.Status }),
+    node.requestLocal(KNOWN_MEMBERS),
   ]);
   const own = rosterOf(report).members.find(({ id }) => id === node.nodeId);
   const uptime = formatGoDuration(node.clock.wallMs() - startedMs);
@@ -99,8 +98,8 @@ export async function getSelfStats(node: NodeClient, startedMs: number): Promise
 /** Returns the leader's follower statistics as JSON, with latencies in milliseconds. */
 export async function getLeaderStats(node: NodeClient): Promise<string> {
   const [status, metrics] = await Promise.all([
-    node.requestLocal({ type: FrameType.Status }, GATEWAY_TIMEOUT_MS),
-    node.requestLocal({ type: FrameType.Metrics }, GATEWAY_TIMEOUT_MS, GATEWAY_CALLER),
+    node.requestLocal({ type: FrameType.Status }),
+    node.requestLocal({ type: FrameType.Metrics }, node.timeoutMs, GATEWAY_CALLER),
   ]);
   if (status.role !== Role.Leader) throw new MessageError(403, 'not current leader');
   const followers = status.peers.map(({ id, roundTripMicros }) => {

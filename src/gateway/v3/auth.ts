@@ -5,7 +5,7 @@
  */
 
 import { randomBytes } from 'node:crypto';
-import { GATEWAY_TIMEOUT_MS, GrpcCode, LOGIN_TIMEOUT_MS } from '../../../include/gateway.ts';
+import { GrpcCode, LOGIN_TIMEOUT_MS } from '../../../include/gateway.ts';
 import {
   AuthAction,
   AuthQueryKind,
@@ -104,7 +104,7 @@ export async function queryAuth(
   // After a linearizable read, the local node has applied every acknowledged change.
   await node.requestLocal({ type: FrameType.MemberList, body: { serializable: false } });
   const body = { question, name };
-  return node.requestLocal({ type: FrameType.AuthQuery, body }, GATEWAY_TIMEOUT_MS, caller);
+  return node.requestLocal({ type: FrameType.AuthQuery, body }, node.timeoutMs, caller);
 }
 
 function addStatus(methods: Methods, node: NodeClient): void {

@@ -1,6 +1,5 @@
 /** Checks for root permission where no request to the node would enforce it. */
 
-import { GATEWAY_TIMEOUT_MS } from '../../../include/gateway.ts';
 import { AuthQueryKind, ROOT } from '../../../include/kvstore.ts';
 import { ErrorCode, FrameType } from '../../../include/rpc.ts';
 import { ignoreCode } from '../../base/errors.ts';
@@ -15,6 +14,6 @@ export async function checkRoot(node: NodeClient, caller: Caller): Promise<void>
   const body = { question: AuthQueryKind.UserGet, name: ROOT };
   const question = { type: FrameType.AuthQuery, body } as const;
   await node
-    .requestLocal(question, GATEWAY_TIMEOUT_MS, caller)
+    .requestLocal(question, node.timeoutMs, caller)
     .catch(ignoreCode(ErrorCode.UserNotFound));
 }

@@ -7,7 +7,6 @@
  */
 
 import type { MemberChange } from '../../../include/client.ts';
-import { GATEWAY_TIMEOUT_MS } from '../../../include/gateway.ts';
 import {
   MemberGoal,
   type MemberRecord,
@@ -122,7 +121,7 @@ export function changeMembers(node: NodeClient, caller: Caller, ...changes: Memb
 export async function changeAsEtcd(node: NodeClient, caller: Caller, change: MemberChange) {
   if (node.checksReconfiguration) {
     const { configuration } = await node.request(KNOWN_MEMBERS, GATEWAY_CALLER);
-    const status = await node.requestLocal({ type: FrameType.Status }, GATEWAY_TIMEOUT_MS);
+    const status = await node.requestLocal({ type: FrameType.Status });
     const rejection = checkReconfiguration(change, nativeMembersOf(configuration), status);
     if (rejection !== undefined) {
       await checkRoot(node, senderOf(caller));

@@ -1,6 +1,6 @@
 /** etcd's KV service: maps reads, writes and transactions to native requests. */
 
-import { GATEWAY_TIMEOUT_MS, PHYSICAL_COMPACTION_TIMEOUT_MS } from '../../../include/gateway.ts';
+import { PHYSICAL_COMPACTION_TIMEOUT_MS } from '../../../include/gateway.ts';
 import type { RangeRequest as NodeRangeRequest } from '../../../include/kvstore.ts';
 import { FrameType } from '../../../include/rpc.ts';
 import { KVService, type RangeRequest } from '../../etcd/schema/kv.ts';
@@ -52,7 +52,7 @@ export function addKv(methods: Methods, node: NodeClient): void {
       (reply) => call.respond({ header: node.header(reply) }),
       (error) => failCall(call, error),
       call,
-      physical ? PHYSICAL_COMPACTION_TIMEOUT_MS : GATEWAY_TIMEOUT_MS,
+      physical ? PHYSICAL_COMPACTION_TIMEOUT_MS : node.timeoutMs,
     );
   });
   methods.unary(KVService.RangeStream, (request, call) => {

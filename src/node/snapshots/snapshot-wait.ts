@@ -1,8 +1,8 @@
 /**
  * A member applies nothing while it receives or installs a snapshot, and requests wait for a short
- * transfer. During a long one they would time out. Reads that need a current store are then
- * rejected at once, and their clients try another member. etcd's clients repeat no rejected write,
- * so a forwarded write waits, unless this member has no data yet and can acknowledge it at once.
+ * transfer. During a long one, reads that need a current store are handed back: a native client
+ * tries another member, a gateway keeps them waiting, and a health check fails. A forwarded write
+ * waits, unless this member has no data yet and can acknowledge it at once.
  */
 
 import {

@@ -2,6 +2,7 @@
 
 import t from 'tap';
 import { GATEWAY_TIMEOUT_MS } from '../../../include/gateway.ts';
+import { ELECTION_MS } from '../../../include/node.ts';
 import { ManualClock } from '../../rpc/manual-clock.ts';
 import { nextTick } from '../../wait.ts';
 import { during, openGateway, startHung } from '../ask-gateway.ts';
@@ -23,7 +24,7 @@ t.test('a physical compaction outlasts the usual request timeout', async (t) => 
   );
   t.equal((await during(compact(false), clock)).status, 503);
   for (let round = 0; round < 10; round += 1) {
-    clock.advance(GATEWAY_TIMEOUT_MS);
+    clock.advance(GATEWAY_TIMEOUT_MS + 2 * ELECTION_MS);
     await nextTick();
   }
   t.notOk(isGivenUp);

@@ -39,7 +39,7 @@ t.test('failed transfers back off, until the peer reconnects', async (t) => {
 });
 
 t.test(
-  'during a long transfer only a new member serves writes, and turns readers away',
+  'during a long transfer only a new member serves writes, and a gateway keeps reads waiting',
   async (t) => {
     const cluster = await GrowingCluster.start(t, { electionMs: 60_000, secret: 'gateway' });
     await cluster.add(cluster.client([0]), true);
@@ -69,7 +69,10 @@ t.test(
     await receiver.onBegin(member.store.applied());
     await until(() => member.snapshotWait.isLong);
     const rejection = { code: ErrorCode.SnapshotFailed, message: /use another member/ };
-    await t.rejects(get(false), rejection);
+    const probe = (serializable) =>
+      gateway.requestLocal({ type: FrameType.Range, body: { ...rangeOf('key'), serializable } });
+    await t.rejects(probe(false), rejection);
+    const waiting = get(false);
     await t.resolves(get(true));
     const listed = send(FrameType.MemberList, { serializable: false });
     const events = [];
@@ -90,12 +93,13 @@ t.test(
     await native.heard(2);
     t.equal(native.lastError?.code, ErrorCode.NoLeader, "it cannot know a native client's user");
     member.store.applied = applied;
-    await t.rejects(get(true), rejection, 'a local read would miss that write');
+    await t.rejects(probe(true), rejection, 'a local read would miss that write');
     await t.resolves(cluster.client([1, 0]).get('key'), 'a native client fails over');
 
     await t.rejects(receiver.onEnd({ bytes: 0 }), 'the snapshot is incomplete');
     delete member.receive;
     delete member.cluster.membership.record;
+    await t.resolves(waiting, 'the read has waited');
     await t.resolves(listed, 'other requests have waited');
     await t.resolves(put());
     for (const serializable of [true, false]) await t.resolves(get(serializable));
