@@ -26,7 +26,13 @@ export async function createBulkLoader(
   isBackground = false,
 ): Promise<LmdbBulkLoader> {
   await openLmdbTrees(path, true).root.close();
-  return new LmdbBulkLoader(await open(path, 'r+'), isBackground);
+  const file = await open(path, 'r+');
+  try {
+    return new LmdbBulkLoader(file, isBackground);
+  } catch (cause) {
+    await file.close();
+    throw cause;
+  }
 }
 
 /** Bulk-loads the pairs of all tables. */

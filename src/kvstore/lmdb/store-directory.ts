@@ -125,21 +125,30 @@ async function startBulkLoad(
 ): Promise<BulkLoad> {
   const fill = await createBulkLoader(filePath);
   let ending: Promise<ByteMap> | undefined;
+  let map: ByteMap | undefined;
   const long = new LongKeySpool(`${filePath}-long`);
   return {
     put: (table, key, value) =>
       isLong(key) ? long.add(table, key, value) : fill.put(table, key, value),
     settle: () => withPath(directory, () => fill.settle()),
     end: () => {
-      ending = withPath(directory, async () => long.write(await fill.end().then(openMap)));
+      ending = withPath(directory, async () => {
+        await fill.end();
+        map = await openMap();
+        return long.write(map);
+      });
       return ending;
     },
     close: async () => {
       // If `end` failed, it has already reported the error to its caller.
-      const map = await ending?.catch(() => undefined);
-      await map?.close();
-      long.close();
-      await fill.close();
+      await ending?.catch(() => {});
+      try {
+        // At most one of the two is still open.
+        await fill.close();
+        await map?.close();
+      } finally {
+        long.close();
+      }
     },
   };
 }
@@ -161,8 +170,13 @@ async function withPath<T>(path: string, run: () => Promise<T>): Promise<T> {
 async function openMap(file: string, trees: LmdbTrees, retry: FullDiskRetry): Promise<ByteMap> {
   const map = createLayeredMap(new ReplaceableBase(file, trees, retry));
   // LMDB syncs the file, but not the directory entries that lead to it.
-  await syncDirectory(dirname(file));
-  await syncDirectory(dirname(dirname(file)));
+  try {
+    await syncDirectory(dirname(file));
+    await syncDirectory(dirname(dirname(file)));
+  } catch (cause) {
+    await map.close();
+    throw cause;
+  }
   return map;
 }
 
