@@ -11,7 +11,7 @@ import { listBytes } from '../../rpc/codecs/reply-parts.ts';
 import { type Call, failCall, OK } from '../calls/call.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import { extentOf, rangeResponse, txnResponse } from './kv-responses.ts';
-import { isSmallPage, PagedResponse } from './paged/paged-response.ts';
+import { PagedResponse, SLICE_BYTES } from './paged/paged-response.ts';
 
 /** Serves a Range call. */
 export function serveRange(node: NodeClient, range: RangeRequest, call: Call<RangeResponse>): void {
@@ -23,9 +23,9 @@ export function serveRange(node: NodeClient, range: RangeRequest, call: Call<Ran
   const onReply = (reply: RangeReply): void => {
     const isCut = reply.more && extentOf(reply).pairCount !== range.limit;
     const sizeBytes = listBytes({ type, body: reply });
-    if (isCut && outbox.all.hasSpare)
-      new PagedResponse(node, call).resume(range, reply).catch(fail);
-    else if (isCut || !(outbox.all.hasSpare || isSmallPage(sizeBytes))) inPages(node, range, call);
+    const { hasSpare } = outbox.all;
+    if (isCut && hasSpare) new PagedResponse(node, call).resume(range, reply).catch(fail);
+    else if (isCut || (sizeBytes > SLICE_BYTES && !hasSpare)) inPages(node, range, call);
     else if (outbox.hasRoom(sizeBytes)) send(reply);
     else node.read({ type, body: range }, send, fail, call);
   };

@@ -46,18 +46,13 @@ const PAGE_TIMEOUT_MS = 60_000;
 /** Bytes after which a huge response passes its turn on, and continues without one. */
 const TURN_BYTES = 8 * 1024 * 1024;
 
-/** The size of the parts that the transport gets. A client that stops reading keeps only one. */
-const SLICE_BYTES = 64 * 1024;
+/** The size of the parts that the transport gets. Without spare memory, a client keeps one. */
+export const SLICE_BYTES: number = 2 * PAGED_RESPONSE_BYTES;
 
 /** The most that the length of a gRPC message can express. */
 const RESPONSE_BYTES_MAX = 2 ** 32 - 1;
 
 const OVERTAKEN = 'kvorum: a compaction or a change of permissions interrupted the response; retry';
-
-/** Returns whether a page may wait for its client without spare memory. Encoding adds bytes. */
-export function isSmallPage(sizeBytes: number): boolean {
-  return sizeBytes <= 2 * PAGED_RESPONSE_BYTES;
-}
 
 /** One response that is read in pages. Its call must have `respondInParts`. */
 export class PagedResponse {
@@ -229,7 +224,7 @@ export class PagedResponse {
     const bytes = encodePage(reply, isLast);
     if (crc32(bytes) !== page.checksum) throw overtaken();
     this.#keep(page, bytes);
-    return this.#call.outbox.all.hasSpare || isSmallPage(bytes.length);
+    return this.#call.outbox.all.hasSpare;
   }
 
   // ---- memory and the node ----
