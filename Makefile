@@ -17,6 +17,7 @@
 #                            replays one, MUTATIONS=1 lists the seeds that catch deliberate faults,
 #                            RECOVERY=1 combines losses of data, restores and forces
 #                            QUOTAS=1 checks prefix quotas against a model
+#                            COPY=1 checks the read-only copy of a migration
 #                            ZONES=1 checks leader priorities and the loss of a zone
 #   make chaos               inject faults into real nodes for MINUTES=5; SEED=n repeats a plan,
 #                            COMBINED=1 overlaps directory faults on five members

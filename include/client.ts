@@ -70,6 +70,7 @@ import type { ClientPart } from './clients.ts';
 import type {
   Alarm,
   AuthQuery,
+  CopyRequest,
   DowngradeRequest,
   KeyValue,
   TableSize,
@@ -83,6 +84,7 @@ import type {
   ClientControlReply,
   ClientsReply,
   CompactReply,
+  CopyReply,
   DefragmentReply,
   DeleteRangeReply,
   DowngradeReply,
@@ -469,4 +471,6 @@ export type OperatorClient = CoreClient & {
   readonly standing: (options?: StatusOptions) => Promise<StandingReply>;
   /** Returns the times of revisions, and the revision at a time. It is linearizable. */
   readonly times: (request: TimesRequest, options?: CallOptions) => Promise<TimesReply>;
+  /** Sends a request of `kvorum migrate` to a copy. */
+  readonly copy: (request: CopyRequest, options?: CallOptions) => Promise<CopyReply>;
 } & AdminRequests;

@@ -131,6 +131,10 @@ export const ErrorCode = {
   LimitNotFound: 151,
   LimitInvalid: 152,
   TooManyLimits: 153,
+  // Migration.
+  ReadOnlyCopy: 160,
+  CopySuperseded: 161,
+  CopyMismatch: 162,
 } as const;
 /** One of the values of ErrorCode. */
 export type ErrorCode = (typeof ErrorCode)[keyof typeof ErrorCode];

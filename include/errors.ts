@@ -165,6 +165,19 @@ const DESCRIPTIONS: Record<ErrorInfo['name'], readonly [retry: Retry, text: stri
     `kvorum: a cluster can have at most ${PREFIX_QUOTAS_MAX} quotas and ` +
       `${RATE_LIMITS_MAX} rate limits: delete one first`,
   ],
+  ReadOnlyCopy: [
+    Never,
+    'kvorum: this cluster is a read-only copy: write to its source, or finish the migration ' +
+      'with kvorum migrate --cutover',
+  ],
+  CopySuperseded: [
+    Never,
+    'kvorum: a later kvorum migrate has taken over this copy: run one at a time',
+  ],
+  CopyMismatch: [
+    Never,
+    'kvorum: the copy differs from its source: restore a new snapshot with --copy',
+  ],
 };
 
 /** Every error code with its retry rule and text. */

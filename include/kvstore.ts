@@ -15,6 +15,7 @@ import type {
   StoreSize,
   TableSize,
 } from './byte-map.ts';
+import type { CopyResult, StoreCopy } from './copy.ts';
 import type { Deletions, PendingDeletion } from './deletion.ts';
 import type { DowngradeRequest, DowngradeResult } from './downgrade.ts';
 import type { ErrorCode } from './errors.ts';
@@ -61,6 +62,7 @@ import type { WatchHub } from './watch.ts';
 export * from './alarms.ts';
 export * from './auth.ts';
 export * from './byte-map.ts';
+export * from './copy.ts';
 export * from './deletion.ts';
 export * from './downgrade.ts';
 export * from './key-values.ts';
@@ -192,6 +194,8 @@ export type SnapshotChanges = {
   readonly bumpRevision: number;
   /** Mark all earlier revisions as compacted, so that watches on them are cancelled. */
   readonly marksCompacted: boolean;
+  /** The new cluster is a copy (copy.ts). Otherwise it is writable, whatever the snapshot was. */
+  readonly isCopy?: boolean;
 };
 
 /** A snapshot being received while the current store keeps serving. */
@@ -223,6 +227,7 @@ export type WriteResult =
   | SessionEndResult
   | AlarmResult
   | DowngradeResult
+  | CopyResult
   | AuthResult
   | V2Result;
 
@@ -280,6 +285,8 @@ export type Store = {
   readonly downgrade: (request: DowngradeRequest) => DowngradeResult | ErrorCode;
   /** Returns true if a downgrade is in progress, as far as this member knows. */
   readonly isDowngrading: () => boolean;
+  /** The state of a migration into this cluster. */
+  readonly copy: StoreCopy;
   /** Applies the expiry of leases and sessions. */
   readonly expire: (request: ExpireRequest) => void;
   /** Raises or disarms an alarm. Raising one for a non-member returns MemberNotFound. */

@@ -21,6 +21,8 @@ import type {
   CLUSTER,
   CompactRequest,
   CompactResult,
+  CopyRequest,
+  CopyState,
   DeleteRangeRequest,
   DeleteRangeResult,
   DowngradeRequest,
@@ -225,11 +227,16 @@ const V7 = {
   Stopping: 0x71,
 } as const;
 
+const V11 = {
+  /** Changes a copy as its source has changed, or ends the migration. */
+  Copy: 0x72,
+} as const;
+
 /** The frame types that each protocol version added. features.ts looks them up. */
-export const FRAMES_BY_VERSION = { 1: V1, 2: V2, 3: V3, 4: V4, 5: V5, 6: V6, 7: V7 };
+export const FRAMES_BY_VERSION = { 1: V1, 2: V2, 3: V3, 4: V4, 5: V5, 6: V6, 7: V7, 11: V11 };
 
 /** The number of each frame type. */
-export const FrameType = { ...V1, ...V2, ...V3, ...V4, ...V5, ...V6, ...V7 };
+export const FrameType = { ...V1, ...V2, ...V3, ...V4, ...V5, ...V6, ...V7, ...V11 };
 /** One of the values of FrameType. */
 export type FrameType = (typeof FrameType)[keyof typeof FrameType];
 
@@ -299,6 +306,7 @@ type WriteBodies = {
   [FrameType.SessionEnd]: [SessionEndRequest, SessionEndReply];
   [FrameType.AlarmSet]: [AlarmRequest, AlarmsReply];
   [FrameType.Downgrade]: [DowngradeRequest, DowngradeReply];
+  [FrameType.Copy]: [CopyRequest, CopyReply];
   [FrameType.Auth]: [AuthRequest, AuthReply];
   [FrameType.QuotaChange]: [QuotaChange, ReplyHeader];
   [FrameType.V2Write]: [V2WriteRequest, V2Reply];
@@ -358,7 +366,7 @@ export type Command = Requests[keyof WriteBodies];
 
 /**
  * A session write, which gets the reply of the command that it wraps. SessionOpen is sent without a
- * session, as are SessionEnd, AlarmSet and Downgrade, which are safe to repeat.
+ * session, as are SessionEnd, AlarmSet, Copy and Downgrade, which are safe to repeat.
  */
 export type OnceCommand = {
   readonly type: typeof FrameType.Once;
@@ -474,6 +482,9 @@ export type LeaseRevokeReply = ReplyHeader & Omit<LeaseRevokeResult, 'revision'>
 export type SessionEndReply = ReplyHeader & Omit<SessionEndResult, 'revision'>;
 /** The sessions in the responding node's local state. */
 export type SessionListReply = ReplyHeader & SessionListResult;
+
+/** The state of the migration after a Copy request. */
+export type CopyReply = ReplyHeader & CopyState;
 
 /** The reply to Times. */
 export type TimesReply = ReplyHeader & TimesResult;

@@ -74,6 +74,8 @@ export type NodeStatus = {
   readonly peers: readonly PeerStatus[];
   /** The member runs with `--strict-reconfig-check=false`. Omitted otherwise. */
   readonly skipsReconfigurationCheck?: true;
+  /** The cluster is a read-only copy that awaits its cutover. Omitted otherwise. */
+  readonly isCopy?: true;
 };
 
 /** A peer as one member sees it. */

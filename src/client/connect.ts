@@ -336,6 +336,7 @@ type ClusterRequests = Pick<
   | 'status'
   | 'standing'
   | 'times'
+  | 'copy'
   | 'hashKv'
   | 'metrics'
   | 'setLogLevel'
@@ -362,6 +363,7 @@ function clusterRequests({ send }: ClientParts): ClusterRequests {
     standing: (callOptions = {}) =>
       send(callOptions, () => ({ type: FrameType.Standing }), callOptions.endpoint),
     times: (body, callOptions = {}) => send(callOptions, () => ({ type: FrameType.Times, body })),
+    copy: (body, callOptions = {}) => send(callOptions, () => ({ type: FrameType.Copy, body })),
     metrics: (callOptions = {}) =>
       send(callOptions, () => ({ type: FrameType.Metrics }), callOptions.endpoint),
     setLogLevel: (level, callOptions = {}) => {

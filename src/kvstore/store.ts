@@ -55,6 +55,7 @@ import {
   isSwept,
   sweptRevision,
 } from './writes/compaction.ts';
+import { createCopy } from './writes/copy.ts';
 import { deleteRange, deleteStep, touches, touchesLease } from './writes/deletions.ts';
 import { downgrade, inferDowngrade, raiseClusterVersion } from './writes/downgrade.ts';
 import { checkpointLeases, expire, grantLease, revokeLease } from './writes/leases.ts';
@@ -112,6 +113,7 @@ export async function openStore(location: StoreLocation, limits = STORE_LIMITS):
     deletions: deletionOperations(store),
     auth: createAuth(store.access),
     quotas: createQuotas(store.access),
+    copy: createCopy(store.access, store.planner),
     v2: store.v2,
     watches: store.watches,
     setApplied: (position) => store.setApplied(position),

@@ -59,6 +59,7 @@ import {
   drawTokenUses,
 } from './codecs/generate-auth.ts';
 import { drawClientControl, drawClientNotice, drawClients } from './codecs/generate-clients.ts';
+import { drawCopy } from './codecs/generate-copy.ts';
 import { drawQuotaChange, drawUsage } from './codecs/generate-quotas.ts';
 import { drawAlarm, drawHash, drawTotals } from './codecs/generate-replies.ts';
 import {
@@ -270,6 +271,7 @@ const requests: Sample<unknown>[] = [
     action: random.below(3) as DowngradeAction,
     version: random.below(8),
   })),
+  request('COPY', FrameType.Copy, drawCopy),
   request('SNAPSHOT_SAVE', FrameType.SnapshotSave, nothing),
   request('HASH_KV', FrameType.HashKv, (random) => ({ revision: drawSigned(random) })),
   request('MEMBER_LIST', FrameType.MemberList, (random) => ({ serializable: drawFlag(random) })),

@@ -19,7 +19,7 @@ const SLOW: Readonly<Record<string, readonly string[]>> = {
   packaging: ['packaging/*'],
   helm: ['helm/*', 'server/bootstrap/replica'],
   exhaustive: [
-    'sim/{fitness,quotas,recovery,scenarios,sim,zones}',
+    'sim/{copy,fitness,quotas,recovery,scenarios,sim,zones}',
     'fuzz/fuzz',
     'kvstore/{crash,store-twin,lmdb/page-corruption,map/byte-map,watch/watch-twin}',
     'node/{raft/chaos,wal/corruption,wal/torn-write}',

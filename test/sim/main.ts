@@ -6,7 +6,8 @@
  *   MUTATIONS=1 node test/sim/main.ts    prints a table of the first seed to catch each mutation
  *
  * RECOVERY=1 selects the recovery simulator (recovery/run.ts) for SEEDS and SEED, QUOTAS=1 the
- * quota simulator (quotas/run.ts), and ZONES=1 the zone simulator (zones/run.ts).
+ * quota simulator (quotas/run.ts), ZONES=1 the zone simulator (zones/run.ts), and COPY=1 the
+ * migration simulator (copy/run.ts).
  * READS=lease enables lease-based reads in every seed. LINES=n prints n trace lines per host. The
  * last line gives the totals. The exit code is 1 if anything failed.
  */
@@ -17,6 +18,7 @@ import { READS_BY_LEASE } from '../../src/sim/plan.ts';
 import { type Outcome, runSeed, SimFailure } from '../../src/sim/run.ts';
 import { sumOf } from '../../src/sim/world/counters.ts';
 import { LINES_MAX } from '../../src/sim/world/trace.ts';
+import { runCopy } from './copy/run.ts';
 import { allSeeds, CATCH_SEEDS_MAX, findCatchingSeed, MUTATION_NAMES } from './mutation-search.ts';
 import { runQuotas } from './quotas/run.ts';
 import { type RecoveryOutcome, runRecovery } from './recovery/run.ts';
@@ -40,16 +42,21 @@ type CatchReport = {
 
 const SEEDS_DEFAULT = 100;
 
-const { SEED, SEEDS, FIRST, MUTATIONS, LINES, READS, RECOVERY, QUOTAS, ZONES } = process.env;
+const { SEED, SEEDS, FIRST, MUTATIONS, LINES, READS, RECOVERY, QUOTAS, ZONES, COPY } = process.env;
 
-const run = (QUOTAS && runQuotas) || (RECOVERY && runRecovery) || (ZONES && runZones) || runSeed;
+const run =
+  (QUOTAS && runQuotas) ||
+  (RECOVERY && runRecovery) ||
+  (ZONES && runZones) ||
+  (COPY && runCopy) ||
+  runSeed;
 
 /** Settings that override those generated from the seed. */
 const FIXED = READS === 'lease' ? { scenario: { plan: READS_BY_LEASE } } : {};
 
 /** Returns the command that replays a seed. */
 function replayCommand(seed: number): string {
-  const variables = Object.entries({ RECOVERY, QUOTAS, ZONES, SEED: seed, READS });
+  const variables = Object.entries({ RECOVERY, QUOTAS, ZONES, COPY, SEED: seed, READS });
   const given = variables.flatMap(([name, value]) =>
     value === undefined ? [] : `${name}=${value}`,
   );

@@ -128,7 +128,13 @@ const restoreCommand = defineCommand({
     '<file> --name NAME --initial-cluster NAME=URL,… --data-dir DIR [flags]',
   ],
   details: RESTORE_DETAILS,
-  flags: SNAPSHOT_RESTORE_FLAGS,
+  flags: {
+    ...SNAPSHOT_RESTORE_FLAGS,
+    copy: {
+      type: 'boolean',
+      describe: 'create a read-only copy that follows its source until `kvorum migrate --cutover`',
+    },
+  },
   json: 'messages',
   examples: ['kvorum snapshot restore backup.db --id 0 --conf nodes.conf --data-dir new'],
   run: async (argv, context) => {

@@ -50,6 +50,8 @@ const PLACED_COLUMNS: Columns<Row> = {
   priority: ({ leaderPriority }) => leaderPriority ?? '',
 };
 
+const COPY_NOTICE = 'This cluster is a read-only copy until `kvorum migrate --cutover`.\n';
+
 type Standing = Pick<StandingReply, 'conflict' | 'isRejoining' | 'configuration' | 'commitIndex'>;
 
 type Row = StatusRow &
@@ -58,6 +60,7 @@ type Row = StatusRow &
     readonly zoneWarnings?: readonly string[];
     readonly conflict: ConflictKind | undefined;
     readonly isRejoining: true | undefined;
+    readonly isCopy: true | undefined;
     readonly foreignNodes: readonly ForeignNode[] | undefined;
     readonly hasStaleEtcdDatabase: true | undefined;
     readonly wait: Explanation | undefined;
@@ -95,6 +98,7 @@ export function printClusterStatus(
       ...row,
       conflict: conflict?.kind,
       isRejoining: isRejoining || undefined,
+      isCopy: status?.isCopy,
       foreignNodes: sample && foreignNodesOf(sample),
       hasStaleEtcdDatabase: (sample && numberOf(sample, STALE_DATABASE_METRIC) === 1) || undefined,
       wait: sample && explanationOf(sample, WAIT_METRIC),
@@ -128,6 +132,7 @@ export function printClusterStatus(
   const hasConflict = rows.some(({ conflict, foreignNodes }) => conflict ?? foreignNodes);
   if (hasConflict) output('Run `kvorum diagnose` for the next step.\n');
   output(formatWarnings(rows.filter((row) => row.hasStaleEtcdDatabase).map(describeStale)));
+  if (rows.some(({ isCopy }) => isCopy)) output(COPY_NOTICE);
   if (backup !== undefined) output(describeBackup(backup));
   const advice = [
     ...explainNodes(rows, 'Waiting', ({ wait }) => wait),
@@ -221,6 +226,7 @@ function fieldsOf(row: Row, backup: BackupView | undefined): string {
     Role: row.role,
     Conflict: row.conflict,
     IsRejoining: row.isRejoining,
+    IsCopy: row.isCopy,
     ForeignNode: row.foreignNodes?.map(describeForeign),
     HasStaleEtcdDatabase: row.hasStaleEtcdDatabase,
     Wait: describeExplanation(row.wait),

@@ -26,7 +26,7 @@ import {
   type V2Result,
   type WriteResult,
 } from '../../../include/kvstore.ts';
-import { ERRORS, ErrorCode } from '../../../include/rpc.ts';
+import { ERRORS, type ErrorCode } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
 import { decodeV2Event, encodeV2Event } from '../../base/v2-events.ts';
 import { ResponseReader, ResponseWriter } from './response-bytes.ts';
@@ -65,9 +65,9 @@ export function isFirstReleaseResponse(bytes: Buffer): boolean {
   return kind !== ResponseKind.V2;
 }
 
-/** Returns whether a response is an error that releases without quotas cannot decode. */
-export function isQuotaRejection(bytes: Buffer): boolean {
-  return bytes[0] === ResponseKind.Rejection && bytes.readUInt32BE(1) >= ErrorCode.QuotaExceeded;
+/** Returns whether a response is an error with at least this code. */
+export function isRejectionFrom(bytes: Buffer, codeMin: ErrorCode): boolean {
+  return bytes[0] === ResponseKind.Rejection && bytes.readUInt32BE(1) >= codeMin;
 }
 
 /** Decodes a response. Its keys and values are views of `bytes`, which must not change. */

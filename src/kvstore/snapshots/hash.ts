@@ -8,6 +8,7 @@ import { Table } from '../../../include/kvstore.ts';
 import { ALL_PAIRS } from '../map/pair-cursor.ts';
 import { encodeAlarms } from '../records/alarms.ts';
 import { encodeClusterVersion } from '../records/cluster-version.ts';
+import { encodeCopy, NO_COPY } from '../records/copy.ts';
 import { encodeRevisionKey, headMain } from '../records/key.ts';
 import { prevKey } from '../records/revision.ts';
 import { hashSessions } from '../state/session-table.ts';
@@ -51,6 +52,7 @@ export function hashState(state: StoreState): number {
   });
   hash = crc32(encodeAlarms(state.alarms), hash);
   hash = crc32(encodeClusterVersion(state.clusterVersion), hash);
+  if (state.copy !== NO_COPY) hash = crc32(encodeCopy(state.copy), hash);
   return hashSessions(state.sessions, state.arena, hash);
 }
 

@@ -22,9 +22,11 @@ import {
 } from '../../../include/kvstore.ts';
 import { inheritPlacement } from '../../base/placement.ts';
 import { saveAlarms } from '../records/alarms.ts';
+import { NO_COPY, saveCopy } from '../records/copy.ts';
 import { dropTokensAndSecret } from '../state/auth-table.ts';
 import { loadState, saveState } from '../state/store-state.ts';
 import { compact } from '../writes/compaction.ts';
+import { beginCopy } from '../writes/copy.ts';
 import { SnapshotImport } from './import.ts';
 import { hashMap } from './summary.ts';
 
@@ -84,6 +86,8 @@ export async function restoreStore(
     saveAlarms(map, []);
     dropTokensAndSecret(map, state.auth);
     if (changes.marksCompacted) compact(state, { revision: state.revision, physical: false });
+    if (changes.isCopy) beginCopy(state);
+    else saveCopy(state, NO_COPY);
     saveState(state);
     await map.flush();
     restored = { applied: state.applied, revision: state.revision, ...(ancestor && { ancestor }) };

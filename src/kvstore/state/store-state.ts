@@ -7,6 +7,7 @@ import {
   type AppliedPosition,
   type ByteMap,
   type ByteMapSnapshot,
+  type CopyState,
   DELETE_AT_ONCE_KEYS_MAX,
   DELETE_STEP_KEYS_MAX,
   type FinishedDeletion,
@@ -34,6 +35,7 @@ import { Arena } from '../map/arena.ts';
 import { ALL_PAIRS } from '../map/pair-cursor.ts';
 import { loadAlarms } from '../records/alarms.ts';
 import { loadClusterVersion, loadDowngrade } from '../records/cluster-version.ts';
+import { loadCopy } from '../records/copy.ts';
 import { type Deletion, decodeDeletions, encodeDeletions } from '../records/deletion.ts';
 import { areCounters, readCounter, writeCounter } from '../records/key.ts';
 import { loadOversized, type OversizedCounts, saveOversized } from '../records/oversized.ts';
@@ -85,6 +87,8 @@ export type StoreState = {
   clusterVersion: number;
   /** Whether the cluster is being downgraded (records/cluster-version.ts). */
   isDowngrading: boolean;
+  /** The state of a migration into this cluster. */
+  copy: CopyState;
   /** Counters of the oversized data that an older release cannot accept. */
   oversized: OversizedCounts;
   readonly limits: StoreLimits;
@@ -213,6 +217,7 @@ export function loadState(
     alarms: valid(loadAlarms(map), 'alarm records'),
     clusterVersion: loadClusterVersion(map),
     isDowngrading: loadDowngrade(map),
+    copy: valid(loadCopy(map), 'a migration record'),
     oversized: valid(loadOversized(map), 'counts of oversized records'),
     limits,
     applied: NOTHING_APPLIED,

@@ -6,6 +6,10 @@
  */
 
 import {
+  type CopiedChange,
+  CopyAction,
+  type CopyRequest,
+  KEY_BYTES_MAX,
   LEASE_TTL_SECONDS_MAX,
   OpKind,
   type TxnRequest,
@@ -43,8 +47,31 @@ export function checkRequest(request: Request, limits: TxnLimits = LIMITS): Erro
       return checkV2Write(request.body, limits.requestBytesMax);
     case FrameType.QuotaChange:
       return problemOfChange(request.body) === undefined ? 0 : ErrorCode.LimitInvalid;
+    case FrameType.Copy:
+      return checkCopy(request.body, limits.requestBytesMax);
     case FrameType.Once:
       return checkRequest(request.command, limits);
+    default:
+      return 0;
+  }
+}
+
+function checkCopy(request: CopyRequest, requestBytesMax: number): ErrorCode | 0 {
+  switch (request.action) {
+    case CopyAction.Replay: {
+      const { after, revision, changes } = request;
+      const isPossible = ({ key, version, createRevision }: CopiedChange): boolean =>
+        key.length > 0 && (version === 0 || (createRevision > 0 && createRevision <= revision));
+      if (revision <= after || !changes.every(isPossible)) return ErrorCode.CopyMismatch;
+      if (changes.some(({ key }) => key.length > KEY_BYTES_MAX)) return ErrorCode.KeyTooLong;
+      const sizeBytes = changes.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
+      return sizeBytes > requestBytesMax ? ErrorCode.RequestTooLarge : 0;
+    }
+    case CopyAction.ReplayTxn:
+      return checkTxn(request.txn, { requestBytesMax, txnOpsMax: LIMITS.txnOpsMax });
+    case CopyAction.SetLease:
+      if (request.id === 0n || request.ttlSeconds === 0) return ErrorCode.CopyMismatch;
+      return request.ttlSeconds > LEASE_TTL_SECONDS_MAX ? ErrorCode.LeaseTtlTooLarge : 0;
     default:
       return 0;
   }

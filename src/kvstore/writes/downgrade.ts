@@ -5,6 +5,7 @@
  */
 
 import {
+  CopyPhase,
   DowngradeAction,
   type DowngradeRequest,
   type DowngradeResult,
@@ -13,9 +14,10 @@ import { isDowngradeTarget } from '../../../include/release.ts';
 import { ErrorCode, FrameType, supports } from '../../../include/rpc.ts';
 import { usesPlacement } from '../../base/placement.ts';
 import { saveClusterVersion, saveDowngrade } from '../records/cluster-version.ts';
+import { NO_COPY, saveCopy } from '../records/copy.ts';
 import { dropOversized, noOversized } from '../records/oversized.ts';
 import { hasLimits } from '../records/quotas.ts';
-import { encodeResponse, isFirstReleaseResponse, isQuotaRejection } from '../records/response.ts';
+import { encodeResponse, isFirstReleaseResponse, isRejectionFrom } from '../records/response.ts';
 import { dropAuth } from '../state/auth-table.ts';
 import { evictResponse, PLACEHOLDER, sortResponses } from '../state/response-order.ts';
 import { blockOf, markChanged } from '../state/session-table.ts';
@@ -51,7 +53,11 @@ export function downgrade(
       state.oversized = noOversized();
       dropOversized(state.map);
     }
-    if (!supports(version, 'quotas')) replaceQuotaRejections(state);
+    if (!supports(version, FrameType.Copy)) {
+      saveCopy(state, NO_COPY);
+      replaceRejections(state, ErrorCode.ReadOnlyCopy);
+    }
+    if (!supports(version, 'quotas')) replaceRejections(state, ErrorCode.QuotaExceeded);
     if (!supports(version, 'response-limits')) downgradeSessions(state);
   }
   return { revision, clusterVersion };
@@ -94,6 +100,8 @@ export function inferDowngrade(state: StoreState, replaced: StoreState): void {
 /** Returns the error for user data that `version` does not support, or 0 if there is none. */
 function checkUnsupportedData(state: StoreState, version: number): ErrorCode | 0 {
   const { auth, map } = state;
+  if (!supports(version, FrameType.Copy) && state.copy.phase === CopyPhase.Following)
+    return ErrorCode.ReadOnlyCopy;
   if (!supports(version, 'placement') && usesPlacement(state.applied.configuration)) {
     return ErrorCode.DowngradeHasPlacement;
   }
@@ -106,12 +114,12 @@ function checkUnsupportedData(state: StoreState, version: number): ErrorCode | 0
   return 0;
 }
 
-/** Replaces the cached errors of quotas with NoSpace, which also means that nothing was written. */
-function replaceQuotaRejections({ sessions }: StoreState): void {
+/** Replaces cached errors from `codeMin` on with NoSpace, which also means nothing was written. */
+function replaceRejections({ sessions }: StoreState, codeMin: ErrorCode): void {
   const noSpace = encodeResponse(ErrorCode.NoSpace)!;
   for (const { session, responses } of sessions.open.values()) {
     for (const response of responses.values()) {
-      if (!isQuotaRejection(response.bytes)) continue;
+      if (!isRejectionFrom(response.bytes, codeMin)) continue;
       response.bytes = noSpace;
       markChanged(sessions, session).add(blockOf(response.sequence));
     }

@@ -159,12 +159,14 @@ export function readHead(state: StoreState, record: Buffer): KeyValue {
   return toKeyValue(revision, headMain(record), storedValue(revision));
 }
 
-function writeKey(
+/** Writes a key, given its record. @param copied the key's metadata in a copy's source */
+export function writeKey(
   transaction: WriteTransaction,
   key: Buffer,
   known: Buffer | undefined,
   value: Buffer,
   lease: bigint,
+  copied?: Pick<KeyChange, 'createRevision' | 'version'>,
 ): void {
   const { state, main, sub } = transaction;
   const { map, arena } = state;
@@ -173,8 +175,9 @@ function writeKey(
   const change: KeyChange = {
     main,
     sub,
-    createRevision: known === undefined ? main : createRevisionOf(known),
-    version: known === undefined ? 1 : versionOf(known) + 1,
+    createRevision:
+      copied?.createRevision ?? (known === undefined ? main : createRevisionOf(known)),
+    version: copied?.version ?? (known === undefined ? 1 : versionOf(known) + 1),
     lease,
   };
   countOversized(state, main, key, known, value);

@@ -46,6 +46,7 @@ import type { Forwarded } from './leader-connection.ts';
 const OLDER_CODES: ReadonlyMap<ErrorCode, ErrorCode> = new Map<ErrorCode, ErrorCode>([
   [ErrorCode.RateLimited, ErrorCode.TooManyRequests],
   [ErrorCode.ClientBlocked, ErrorCode.PermissionDenied],
+  [ErrorCode.ReadOnlyCopy, ErrorCode.PermissionDenied],
   [ErrorCode.QuotaExceeded, ErrorCode.NoSpace],
   [ErrorCode.DowngradeHasQuotas, ErrorCode.DowngradeTargetInvalid],
 ]);
@@ -307,8 +308,9 @@ function decodableBy({ hello }: Connection, reply: Reply): Reply {
     return { ...reply, body };
   }
   if (reply.type !== FrameType.Status && reply.type !== FrameType.AlarmList) return reply;
-  if (supports(version, 'reconfiguration-check')) return reply;
-  const body = { ...reply.body, skipsReconfigurationCheck: undefined };
+  if (supports(version, FrameType.Copy)) return reply;
+  const body: Record<string, unknown> = { ...reply.body, isCopy: undefined };
+  if (!supports(version, 'reconfiguration-check')) body.skipsReconfigurationCheck = undefined;
   if (!supports(version, 'stalled-alarm')) body.stalled = [];
   return { ...reply, body } as Reply;
 }

@@ -42,5 +42,6 @@ export function statusOf(member: Member): NodeStatus {
     ...reportAlarms(background.maintenance.alarms),
     peers: options.transport.peers(),
     ...(options.checksReconfiguration === false && { skipsReconfigurationCheck: true }),
+    ...(store.copy.isFollowing() && { isCopy: true }),
   };
 }

@@ -247,6 +247,9 @@ export class Applier {
       case FrameType.LeaseGrant:
       case FrameType.LeaseRevoke:
         return lessor.leaseChanged(command.body.id);
+      case FrameType.Copy:
+        if ('id' in command.body) lessor.leaseChanged(command.body.id);
+        return lessor.setPaused(this.#options.store.copy.isFollowing());
       case FrameType.SessionOpen:
         if (outcome.kind === 'done' && 'session' in outcome.result) {
           lessor.sessionOpened(outcome.result.session);

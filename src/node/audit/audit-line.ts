@@ -3,6 +3,7 @@
  * comma.
  */
 
+import { CopyAction } from '../../../include/copy.ts';
 import {
   AuthAction,
   type AuthRequest,
@@ -51,6 +52,8 @@ export function describeRequest(
     case FrameType.LeaseKeepAlive:
     case FrameType.LeaseTimeToLive:
       return addLease(out, reply?.type === FrameType.LeaseGrant ? reply.body.id : request.body.id);
+    case FrameType.Copy:
+      return out.member('action', Object.keys(CopyAction)[request.body.action]!);
     case FrameType.QuotaChange:
       return addQuotaChange(out, request.body);
     case FrameType.AuthQuery:

@@ -54,9 +54,12 @@ export class Expiry {
 
   /** Starts or stops the lessor as this member gains or loses leadership, or becomes corrupt. */
   followTerm(): void {
-    const { raft, health } = this.#options;
+    const { raft, store, health } = this.#options;
     const isLeading = raft.role === Role.Leader && !health.isCorrupt;
-    unlessCorrupt(() => this.lessor.setTerm(isLeading ? raft.term : NO_TERM), undefined);
+    unlessCorrupt(() => {
+      this.lessor.setTerm(isLeading ? raft.term : NO_TERM);
+      this.lessor.setPaused(store.copy.isFollowing());
+    }, undefined);
   }
 
   /** Subtracts the time that the member has been stalled from the lease clock. */

@@ -99,6 +99,7 @@ export class Lessor {
   #unloaded: Unloaded | undefined;
   #term: Term = NO_TERM;
   #expiringCount = 0;
+  #isPaused = false;
 
   constructor(options: LessorOptions) {
     this.#options = options;
@@ -118,12 +119,23 @@ export class Lessor {
   setTerm(term: Term): void {
     if (term === this.#term) return;
     this.#term = term;
+    this.#reload();
+  }
+
+  /** Stops or resumes the expiry of leases, not of sessions. A change restarts all deadlines. */
+  setPaused(isPaused: boolean): void {
+    if (isPaused === this.#isPaused) return;
+    this.#isPaused = isPaused;
+    this.#reload();
+  }
+
+  #reload(): void {
     this.#leases.clear();
     this.#sessions.clear();
     this.#timers.clear();
     this.#expiringCount = 0;
     this.#unloaded = undefined;
-    if (term === NO_TERM) return;
+    if (this.#term === NO_TERM) return;
     const sessions: number[] = [];
     this.#options.store.visitSessions(({ session }) => sessions.push(session));
     this.#unloaded = { nextLease: 0n, areLeasesLeft: true, sessions };
@@ -234,6 +246,7 @@ export class Lessor {
   secondsLeft(id: bigint): number {
     const lease = this.#find(id);
     if (lease === undefined) return -1;
+    if (this.#isPaused) return lease.ttlSeconds;
     return Math.max(0, Math.floor((lease.deadlineMs - this.#options.clock.nowMs()) / 1_000));
   }
 
@@ -274,7 +287,7 @@ export class Lessor {
   #trackLease(lease: Lease): LeaseTimer {
     const timer = startLease(lease, this.#options.clock.nowMs());
     this.#leases.add(timer);
-    this.#timers.add(timer);
+    if (!this.#isPaused) this.#timers.add(timer);
     return timer;
   }
 

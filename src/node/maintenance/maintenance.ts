@@ -97,6 +97,7 @@ export class MemberMaintenance {
       compactRevision: () => store.compactRevision(),
       isLeader: () => raft.role === Role.Leader,
       compact: (revision) =>
+        !store.copy.isFollowing() &&
         proposer.propose({ type: FrameType.Compact, body: { revision, physical: false } }),
     });
   }

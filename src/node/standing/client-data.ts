@@ -73,6 +73,7 @@ function isClientData(logged: LoggedCommand, createsRoot: boolean): boolean {
     case FrameType.LeaseGrant:
     case FrameType.LeaseRevoke:
     case FrameType.QuotaChange:
+    case FrameType.Copy:
     case FrameType.Downgrade:
       return true;
     // A client can request the first four too, but they store nothing that it could miss.

@@ -67,7 +67,7 @@ export type RestoreOptions = {
   readonly origin?: string;
   /** The backup timeline that is restored, saved in the file TIMELINE_NAME. */
   readonly timeline?: string;
-} & Pick<SnapshotChanges, 'bumpRevision' | 'marksCompacted'>;
+} & Pick<SnapshotChanges, 'bumpRevision' | 'marksCompacted' | 'isCopy'>;
 
 /** The machine resources that a restore uses. A simulator replaces them. */
 export type RestoreMachine = {

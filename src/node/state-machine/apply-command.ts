@@ -2,11 +2,18 @@
  * Applies log entries to the store. Deterministic: every member gets the same result.
  *
  * A write passes through these wrappers, outermost first: its session, which applies it at most
- * once; its permissions; the NOSPACE alarm of any member. Then its handler runs.
+ * once; its permissions; the read-only state of a copy; the NOSPACE alarm of any member. Then its
+ * handler runs.
  */
 
 import { AlarmKind, type Principal, type WriteResult } from '../../../include/kvstore.ts';
-import { type Command, ErrorCode, FrameType, type LoggedCommand } from '../../../include/rpc.ts';
+import {
+  type Command,
+  ErrorCode,
+  FrameType,
+  type InternalCommand,
+  type LoggedCommand,
+} from '../../../include/rpc.ts';
 import { checkV2Write } from '../../kvstore/auth/check-access.ts';
 import { hasKeyRange } from '../../kvstore/reads/key-range.ts';
 import type { Store } from '../../kvstore/store.ts';
@@ -25,7 +32,10 @@ export function applyCommand(store: Store, logged: LoggedCommand): ApplyResult {
   const principal = logged.type === FrameType.As ? logged.principal : undefined;
   const command = logged.type === FrameType.As ? logged.command : logged;
   if (isInternal(command)) {
-    handlerOf(command).apply(store, command);
+    if (!isBarredByCopy(store, command)) {
+      recordIndependence(store, command);
+      handlerOf(command).apply(store, command);
+    }
     return { revision: store.revision() };
   }
   if (command.type !== FrameType.Once) return applyWrite(store, command, principal);
@@ -51,10 +61,12 @@ export function prepareCommand(store: Store, logged: LoggedCommand): boolean {
   if (write.type === FrameType.QuotaActivate) return store.quotas.countStep(write.body.id);
   if (write.type === FrameType.V2Write || write.type === FrameType.V2Expire)
     return store.v2.prepare();
-  if (write.type !== FrameType.Txn || !hasKeyRange(write.body)) return true;
+  if (write.type !== FrameType.Txn && write.type !== FrameType.Copy) return true;
+  const txn = write.type === FrameType.Txn ? write.body : 'txn' in write.body && write.body.txn;
+  if (txn === false || !hasKeyRange(txn)) return true;
   const principal = logged.type === FrameType.As ? logged.principal : undefined;
   if (isRetry(store, logged)) return true;
-  return rejectionOf(store, write, principal) !== 0 || store.prepareTxn(write.body);
+  return rejectionOf(store, write, principal) !== 0 || store.prepareTxn(txn);
 }
 
 /** Returns whether a command repeats a session write, and so will only get its cached result. */
@@ -63,18 +75,30 @@ function isRetry({ deletions }: Store, logged: LoggedCommand): boolean {
   return command.type === FrameType.Once && deletions.hasCachedResponse(command.sessionHeader);
 }
 
-/** Returns the error that permissions or a full store reject a write with, or 0. */
+/** Returns the error that permissions, a copy or a full store reject a write with, or 0. */
 function rejectionOf(store: Store, command: Command, principal: Principal): ErrorCode | 0 {
   const rejection = store.auth.status().isEnabled ? checkPermission(store, command, principal) : 0;
   if (rejection !== 0) return rejection;
+  if (isBarredByCopy(store, command)) return ErrorCode.ReadOnlyCopy;
   const isFull = store.alarms().some(({ kind }) => kind === AlarmKind.NoSpace);
   return isFull && handlerOf(command).growsStore(command) ? ErrorCode.NoSpace : 0;
 }
 
 function applyWrite(store: Store, command: Command, principal: Principal): ApplyResult {
-  return (
-    rejectionOf(store, command, principal) || handlerOf(command).apply(store, command, principal)
-  );
+  const rejection = rejectionOf(store, command, principal);
+  if (rejection !== 0) return rejection;
+  recordIndependence(store, command);
+  return handlerOf(command).apply(store, command, principal);
+}
+
+function isBarredByCopy(store: Store, command: Command | InternalCommand): boolean {
+  return store.copy.isFollowing() && handlerOf(command).makesHistory(store, command);
+}
+
+/** After a promoted copy's first change, a return to the source would lose data. */
+function recordIndependence(store: Store, command: Command | InternalCommand): void {
+  if (store.copy.isDemotable() && handlerOf(command).makesHistory(store, command))
+    store.copy.markIndependent();
 }
 
 /**

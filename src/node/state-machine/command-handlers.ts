@@ -8,6 +8,9 @@
  */
 
 import {
+  AuthAction,
+  type AuthRequest,
+  CopyAction,
   DELETIONS_MAX,
   NO_RANGE_END,
   OpKind,
@@ -37,6 +40,8 @@ type Handler<Each> = {
    * already see the keys as deleted.
    */
   readonly awaitsDeletion: (store: Store, command: Each) => boolean;
+  /** Whether it changes data that a copy (include/copy.ts) may take only from its source. */
+  readonly makesHistory: (store: Store, command: Each) => boolean;
   /** Whether it can change a key, lease or user, and so needs a time (stamp.ts). */
   readonly isDated: boolean;
   /** Its text in the web UI's view of the log: its first key, or its kind in parentheses. */
@@ -75,6 +80,7 @@ const WRITES: { readonly [Each in Command as Each['type']]: WriteHandler<Each> }
     growsStore: always,
     awaitsDeletion: (store, { body }) =>
       isKeyBeingDeleted(store, body) || store.quotas.awaitsDeletion([body]),
+    makesHistory: always,
     isDated: true,
     summary: ({ body }) => keyText(body),
   },
@@ -83,6 +89,7 @@ const WRITES: { readonly [Each in Command as Each['type']]: WriteHandler<Each> }
     reply: (head, result) => 'deleted' in result && { ...head, ...result },
     growsStore: never,
     awaitsDeletion: (store, { body }) => isAtLimit(store) || store.deletions.touches(body),
+    makesHistory: always,
     isDated: true,
     summary: ({ body }) => `(deleted) ${keyText(body)}`,
   },
@@ -97,6 +104,7 @@ const WRITES: { readonly [Each in Command as Each['type']]: WriteHandler<Each> }
     awaitsDeletion: (store, { body }) =>
       opsOf(body).some((op) => opAwaitsDeletion(store, op)) ||
       store.quotas.awaitsDeletion(putsOf(body)),
+    makesHistory: always,
     isDated: true,
     summary: ({ body }) => {
       const first = [...body.success, ...body.failure].find((op) => op.kind === OpKind.Put);
@@ -107,6 +115,7 @@ const WRITES: { readonly [Each in Command as Each['type']]: WriteHandler<Each> }
     apply: (store, { body }) => store.compact(body),
     reply: headerOnly,
     ...NO_KEYS,
+    makesHistory: always,
     isDated: true,
     summary: () => '(compaction)',
   },
@@ -115,6 +124,7 @@ const WRITES: { readonly [Each in Command as Each['type']]: WriteHandler<Each> }
     reply: (head, result) => 'id' in result && { ...head, ...result },
     growsStore: always,
     awaitsDeletion: ({ deletions }, { body }) => deletions.touchesLease(body.id),
+    makesHistory: always,
     isDated: true,
     summary: () => '(lease)',
   },
@@ -123,6 +133,7 @@ const WRITES: { readonly [Each in Command as Each['type']]: WriteHandler<Each> }
     reply: headerOnly,
     growsStore: never,
     awaitsDeletion: (store, { body }) => isAtLimit(store) || store.deletions.touchesLease(body.id),
+    makesHistory: always,
     isDated: true,
     summary: () => '(lease ends)',
   },
@@ -135,6 +146,7 @@ const WRITES: { readonly [Each in Command as Each['type']]: WriteHandler<Each> }
     reply: (head, result) =>
       'session' in result && 'ttlSeconds' in result && { ...head, ...result },
     ...NO_KEYS,
+    makesHistory: never,
     isDated: false,
     summary: () => '(session)',
   },
@@ -142,6 +154,7 @@ const WRITES: { readonly [Each in Command as Each['type']]: WriteHandler<Each> }
     apply: (store, { body }) => store.sessionEnd(body),
     reply: (head, result) => 'ended' in result && { ...head, ...result },
     ...NO_KEYS,
+    makesHistory: never,
     isDated: false,
     summary: () => '(session ends)',
   },
@@ -149,6 +162,7 @@ const WRITES: { readonly [Each in Command as Each['type']]: WriteHandler<Each> }
     apply: (store, { body }) => store.setAlarm(body),
     reply: (head, result) => 'alarms' in result && { ...head, ...result },
     ...NO_KEYS,
+    makesHistory: never,
     isDated: false,
     summary: () => '(alarm)',
   },
@@ -158,13 +172,24 @@ const WRITES: { readonly [Each in Command as Each['type']]: WriteHandler<Each> }
     growsStore: never,
     // The result depends on which keys exist, and deletion progress differs between members.
     awaitsDeletion: always,
+    makesHistory: never,
     isDated: false,
     summary: () => '(version)',
+  },
+  [FrameType.Copy]: {
+    apply: (store, { body }) => store.copy.apply(body),
+    reply: (head, result) => 'phase' in result && { ...head, ...result },
+    growsStore: ({ body }) => 'after' in body || body.action === CopyAction.SetLease,
+    awaitsDeletion: always,
+    makesHistory: never,
+    isDated: true,
+    summary: () => '(migration)',
   },
   [FrameType.QuotaChange]: {
     apply: (store, { body }) => store.quotas.change(body),
     reply: headerOnly,
     ...NO_KEYS,
+    makesHistory: never,
     isDated: true,
     summary: () => '(quota)',
   },
@@ -172,6 +197,7 @@ const WRITES: { readonly [Each in Command as Each['type']]: WriteHandler<Each> }
     apply: (store, { body }) => store.auth.apply(body),
     reply: headerOnly,
     ...NO_KEYS,
+    makesHistory: (store, { body }) => changesUsers(store, body),
     isDated: true,
     summary: () => '(users)',
   },
@@ -187,6 +213,7 @@ const WRITES: { readonly [Each in Command as Each['type']]: WriteHandler<Each> }
       return method !== V2Method.Delete && !isTtlRefresh;
     },
     awaitsDeletion: ({ v2 }) => v2.isRemoving(),
+    makesHistory: always,
     isDated: true,
     summary: ({ body }) => body.path.slice(0, OBSERVED_TEXT_MAX),
   },
@@ -197,30 +224,35 @@ const INTERNAL: { readonly [Each in InternalCommand as Each['type']]: InternalHa
     apply: (store, { body }) => store.expire(body),
     awaitsDeletion: (store, { body }) =>
       isAtLimit(store) || body.leases.some(({ id }) => store.deletions.touchesLease(id)),
+    makesHistory: (_store, { body }) => body.leases.length > 0,
     isDated: true,
     summary: () => '(lease ends)',
   },
   [FrameType.LeaseCheckpoint]: {
     apply: (store, { body }) => store.leaseCheckpoint(body),
     awaitsDeletion: never,
+    makesHistory: always,
     isDated: false,
     summary: () => '(lease)',
   },
   [FrameType.ClusterVersion]: {
     apply: (store, { body }) => store.raiseClusterVersion(body.version),
     awaitsDeletion: never,
+    makesHistory: never,
     isDated: false,
     summary: () => '(version)',
   },
   [FrameType.V2Expire]: {
     apply: (store, { body }) => store.v2.expire(body),
     awaitsDeletion: ({ v2 }) => v2.isRemoving(),
+    makesHistory: never,
     isDated: true,
     summary: () => '(v2 ends)',
   },
   [FrameType.QuotaActivate]: {
     apply: (store, { body }) => store.quotas.activate(body),
     awaitsDeletion: never,
+    makesHistory: never,
     isDated: true,
     summary: () => '(quota)',
   },
@@ -228,6 +260,7 @@ const INTERNAL: { readonly [Each in InternalCommand as Each['type']]: InternalHa
   [FrameType.HashCheck]: {
     apply: () => {},
     awaitsDeletion: never,
+    makesHistory: never,
     isDated: false,
     summary: () => '(check)',
   },
@@ -245,6 +278,12 @@ export function handlerOf({ type }: Command | InternalCommand): object {
 /** Returns whether only the leader proposes a command. */
 export function isInternal(command: { readonly type: FrameType }): command is InternalCommand {
   return command.type in INTERNAL;
+}
+
+/** Logins change no user, and neither does the secret that a restored cluster gives itself. */
+function changesUsers({ auth }: Store, { action }: AuthRequest): boolean {
+  if (action === AuthAction.Enable) return !auth.status().isEnabled;
+  return action !== AuthAction.TokenGrant && action !== AuthAction.TokenEnd;
 }
 
 /** Returns whether no further deletion can begin. */

@@ -202,18 +202,30 @@ export function record<Value extends object>(fields: Fields<Value>): Field<Value
   };
 }
 
-/** A last byte that is present only if a property is true, so that a message can gain it later. */
-export function trailingFlag<Key extends string>(
-  key: Key,
+/**
+ * A last byte with one bit per property, the first being the lowest. It is present only if one is
+ * true, so that a message can gain it later.
+ */
+export function trailingFlags<Key extends string>(
+  keys: readonly Key[],
   name: string,
   note: string,
 ): Field<{ readonly [Name in Key]?: true }> {
-  const present = oneOf(name, [1], note);
+  const values = Array.from({ length: 2 ** keys.length - 1 }, (_, slot) => slot + 1);
+  const present = oneOf(name, values, note);
   return {
     ...present,
     bytesMin: 0,
-    put: (writer, value) => value[key] && present.put(writer, 1),
-    read: (body) => (body.leftBytes > 0 && present.read(body) ? { [key]: true } : {}),
+    put: (writer, value) => {
+      const byte = keys.reduce((sum, key, bit) => sum + (value[key] ? 1 << bit : 0), 0);
+      if (byte > 0) present.put(writer, byte);
+    },
+    read: (body) => {
+      const byte = body.leftBytes > 0 ? present.read(body) : 0;
+      return Object.fromEntries(
+        keys.filter((_, bit) => byte & (1 << bit)).map((key) => [key, true]),
+      );
+    },
   } as Field<{ readonly [Name in Key]?: true }>;
 }
 

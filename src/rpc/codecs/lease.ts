@@ -44,8 +44,8 @@ export const LEASE_TIME_TO_LIVE_REPLY = f.join(
   f.record({ keys: f.list('keys', f.sized('key'), 'None unless requested') }),
 );
 
-export const LEASE_LIST_END: f.Field<Pick<LeaseList, 'isPartial'>> = f.trailingFlag(
-  'isPartial',
+export const LEASE_LIST_END: f.Field<Pick<LeaseList, 'isPartial'>> = f.trailingFlags(
+  ['isPartial'],
   'partial',
   'Present only if leases were left out, for a client of version 9 or later',
 );

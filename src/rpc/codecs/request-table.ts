@@ -16,6 +16,7 @@ import {
 } from '../../../include/rpc.ts';
 import { AUTH, AUTH_QUERY, AUTH_QUERY_REPLY } from './auth.ts';
 import * as clients from './clients.ts';
+import { COPY, COPY_REPLY } from './copy.ts';
 import type { Codec } from './fields.ts';
 import {
   putDeleteRangeRequest,
@@ -441,6 +442,15 @@ export const REQUESTS = {
     ...IDEMPOTENT_WRITE,
     permission: 'root',
     audit: { name: 'downgrade', isChange: true },
+    metrics: undefined,
+    ...ADMINISTRATION,
+  },
+  [FrameType.Copy]: {
+    request: COPY,
+    reply: withHeader(COPY_REPLY),
+    ...IDEMPOTENT_WRITE,
+    permission: 'root',
+    audit: { name: 'migrate', isChange: true },
     metrics: undefined,
     ...ADMINISTRATION,
   },

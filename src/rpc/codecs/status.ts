@@ -41,10 +41,11 @@ const PEER = f.convert(
   (peer) => ({ ...peer, flags: peer, roundTripMicros: Math.round(peer.roundTripMicros) }),
 );
 
-const SKIPS_CHECK = f.trailingFlag(
-  'skipsReconfigurationCheck',
-  'skips check',
-  'Present only with `--strict-reconfig-check=false`, for a client of version 9 or later',
+const MODES = f.trailingFlags(
+  ['skipsReconfigurationCheck', 'isCopy'],
+  'modes',
+  'Absent if 0. 1: `--strict-reconfig-check=false`, for a client of version 9 or later; ' +
+    '2: a read-only copy, for version 11 or later',
 );
 
 export const STATUS_REPLY = f.join(
@@ -66,7 +67,7 @@ export const STATUS_REPLY = f.join(
     dbSizeInUseBytes: f.u64('database size in use', 'In bytes'),
     quotaBytes: f.u64('quota', 'The limit on bytes in use'),
   }),
-  f.join(f.join(ALARMS, f.record({ peers: f.list('peers', PEER) })), SKIPS_CHECK),
+  f.join(f.join(ALARMS, f.record({ peers: f.list('peers', PEER) })), MODES),
 );
 
 const ENTRY = f.record({

@@ -8,6 +8,7 @@ import {
   AuthQueryKind,
   CompareResult,
   CompareTarget,
+  CopyAction,
   DowngradeAction,
   QuotaAction,
   SortOrder,
@@ -303,6 +304,8 @@ export const CASES: readonly {
     FrameType.Compact,
     { all: { body: ({ member }) => ({ revision: member.store.revision(), physical: true }) } },
   ],
+  // This member is no copy. A replay does the work of a transaction, within the same limits.
+  [FrameType.Copy, { 'a claim': of({ action: CopyAction.Claim, epoch: 0 }) }],
   [FrameType.Defragment, { all: plain }],
   [
     FrameType.Downgrade,

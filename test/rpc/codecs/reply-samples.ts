@@ -1,5 +1,6 @@
 /** The reply samples for the table of all frames (samples.ts). */
 
+import type { CopyPhase } from '../../../include/copy.ts';
 import { FrameType, type Reply } from '../../../include/rpc.ts';
 import type { Random } from '../../../src/base/random.ts';
 import { decodeReply, writeReply } from '../../../src/rpc/codecs/reply.ts';
@@ -78,6 +79,10 @@ export const REPLY_SAMPLES: Sample<unknown>[] = [
   reply('QUOTA_LIST', FrameType.QuotaList, drawQuotaListReply),
   reply('USAGE', FrameType.Usage, drawUsageReply),
   reply('DOWNGRADE', FrameType.Downgrade, (random) => ({ clusterVersion: random.below(8) })),
+  reply('COPY', FrameType.Copy, (random) => ({
+    phase: random.below(4) as CopyPhase,
+    epoch: random.below(2 ** 32),
+  })),
   reply('HASH_KV', FrameType.HashKv, drawHashKvReply),
   reply('AUTH', FrameType.Auth, drawHeader),
   reply('AUTH_QUERY', FrameType.AuthQuery, drawAuthAnswer),

@@ -43,6 +43,9 @@ export async function restoreSnapshot(
   { bumpRevision, marksCompacted, argv }: RestoreArguments,
 ): Promise<void> {
   checkBump(bumpRevision, marksCompacted);
+  const isCopy = argv.copy === true;
+  if (isCopy && bumpRevision > 0)
+    rejectArguments("--copy keeps the source's revisions: leave out --bump-revision");
   const member = await readRestoredMember(context, argv);
   const { dataDir, cluster, nodeId } = member;
   const line = new ProgressLine(context.terminal);
@@ -55,7 +58,9 @@ export async function restoreSnapshot(
       (done, size) => show('checking', done, size),
       argv['skip-hash-check'] === true,
     );
-    const clusterId = restoredClusterId(cluster.clusterId, sha256, member.token, bumpRevision);
+    // A member that was restored without --copy has other state, and must not join the copy.
+    const token = isCopy ? `${member.token}\0copy` : member.token;
+    const clusterId = restoredClusterId(cluster.clusterId, sha256, token, bumpRevision);
     const { revision } = await restoreDirectory({
       dataDir,
       createLayout: member.createLayout,
@@ -65,6 +70,7 @@ export async function restoreSnapshot(
       clusterId,
       bumpRevision,
       marksCompacted,
+      isCopy,
       configuration: firstConfiguration(cluster.nodes),
       fill: fill((done, size) => show('restoring', done, size)),
     });
