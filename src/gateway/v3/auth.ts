@@ -21,6 +21,7 @@ import {
   KvorumError,
   LoginMethod,
 } from '../../../include/rpc.ts';
+import { ignoreCode } from '../../base/errors.ts';
 import type { Method } from '../../etcd/protobuf/schema.ts';
 import {
   type AuthenticateRequest,
@@ -102,7 +103,10 @@ export async function queryAuth(
   caller: Caller,
 ): Promise<AuthQueryReply> {
   // After a linearizable read, the local node has applied every acknowledged change.
-  await node.requestLocal({ type: FrameType.MemberList, body: { serializable: false } });
+  const read = { type: FrameType.MemberList, body: { serializable: false } };
+  // Without a leader this fails at once, but it waits for a snapshot like any other read.
+  const reply = await node.requestLocal(read).catch(ignoreCode(ErrorCode.SnapshotFailed));
+  if (reply === undefined) await node.request(read, { ...caller, ...GATEWAY_CALLER });
   const body = { question, name };
   return node.requestLocal({ type: FrameType.AuthQuery, body }, node.timeoutMs, caller);
 }

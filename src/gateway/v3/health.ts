@@ -1,7 +1,8 @@
 /**
- * gRPC's health service. The server is SERVING unless its node does not respond or its disk does
- * not complete writes. As in etcd, a missing leader and other alarms do not count: clients that
- * balance by health must still reach a member to delete keys or disarm an alarm.
+ * gRPC's health service. The server is SERVING unless its node does not respond, waits for a
+ * snapshot, or has a disk that does not complete writes. As in etcd, a missing leader and other
+ * alarms do not count: clients that balance by health must still reach a member to delete keys or
+ * disarm an alarm.
  */
 
 import { GrpcCode, LIVE_TIMEOUT_MS } from '../../../include/gateway.ts';
@@ -26,7 +27,7 @@ type Status = typeof SERVING | typeof NOT_SERVING;
 export function addHealth(methods: Methods, node: NodeClient, clock: Pick<Clock, 'every'>): void {
   const check = (): Promise<Status> =>
     node.requestLocal({ type: FrameType.Status }, LIVE_TIMEOUT_MS).then(
-      (status) => (isStalled(status) ? NOT_SERVING : SERVING),
+      (status) => (isStalled(status) || status.awaitsSnapshot ? NOT_SERVING : SERVING),
       () => NOT_SERVING,
     );
   const watchers = new HealthWatchers(check, clock);

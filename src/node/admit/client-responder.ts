@@ -309,7 +309,11 @@ function decodableBy({ hello }: Connection, reply: Reply): Reply {
   }
   if (reply.type !== FrameType.Status && reply.type !== FrameType.AlarmList) return reply;
   if (supports(version, FrameType.Copy)) return reply;
-  const body: Record<string, unknown> = { ...reply.body, isCopy: undefined };
+  const body: Record<string, unknown> = {
+    ...reply.body,
+    isCopy: undefined,
+    awaitsSnapshot: undefined,
+  };
   if (!supports(version, 'reconfiguration-check')) body.skipsReconfigurationCheck = undefined;
   if (!supports(version, 'stalled-alarm')) body.stalled = [];
   return { ...reply, body } as Reply;

@@ -43,5 +43,6 @@ export function statusOf(member: Member): NodeStatus {
     peers: options.transport.peers(),
     ...(options.checksReconfiguration === false && { skipsReconfigurationCheck: true }),
     ...(store.copy.isFollowing() && { isCopy: true }),
+    ...(member.snapshotWait.isLong && { awaitsSnapshot: true }),
   };
 }

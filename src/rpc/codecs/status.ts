@@ -42,10 +42,10 @@ const PEER = f.convert(
 );
 
 const MODES = f.trailingFlags(
-  ['skipsReconfigurationCheck', 'isCopy'],
+  ['skipsReconfigurationCheck', 'isCopy', 'awaitsSnapshot'],
   'modes',
   'Absent if 0. 1: `--strict-reconfig-check=false`, for a client of version 9 or later; ' +
-    '2: a read-only copy, for version 11 or later',
+    '2: a read-only copy, and 4: awaiting a snapshot, both for version 11 or later',
 );
 
 export const STATUS_REPLY = f.join(
