@@ -1,7 +1,7 @@
 /**
  * Counts the response bytes that a gateway's clients have not read (unread-budget.ts). A read or
  * watch without room waits, holding nothing, and gets its data from the store once room has been
- * reserved. A buffer that streams share counts once, and the largest backlog does not count.
+ * reserved. A buffer that streams share counts once.
  */
 
 import type { Socket } from 'node:net';
@@ -86,7 +86,7 @@ export class Outbox implements Unread {
 
   /** Returns whether a message may be sent now. */
   hasRoom(sizeBytes: number): boolean {
-    return this.all.admits(this.heldBytes, sizeBytes, this.all.largestBytes);
+    return this.all.admits(this.heldBytes, sizeBytes);
   }
 
   /**
@@ -159,7 +159,6 @@ export class Outboxes extends UnreadBudget {
     this.#clock = clock;
   }
 
-  /** The size of the largest backlog, if that is large. */
   get largestBytes(): number {
     let mostBytes = 0;
     for (const { retainedBytes } of this.#large) mostBytes = Math.max(mostBytes, retainedBytes);

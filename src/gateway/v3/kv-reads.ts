@@ -30,13 +30,11 @@ export function serveRange(node: NodeClient, range: RangeRequest, call: Call<Ran
     else node.read({ type, body: range }, send, fail, call);
   };
   if (range.rangeEnd.length === 0) return node.send({ type, body: range }, onReply, fail, call);
-  // The queue lets four large lists read at once.
-  const wholeBytes = Math.floor(node.memory.gatheredBytesMax / 4);
   const list = {
     type,
-    // The size is decided when the list leaves its queue.
+    // The size is decided when the list leaves its queue. Four such reads fill the spare memory.
     get body(): RangeRequest {
-      return { ...range, pageBytes: outbox.all.pageBytes(wholeBytes) };
+      return { ...range, pageBytes: outbox.all.pageBytes(Math.floor(outbox.all.bytesMax / 8)) };
     },
   };
   node.send(list, onReply, fail, call);

@@ -26,7 +26,7 @@ import { countKeys } from './count.ts';
 import { boundsOf, boundsOfSpan, isSingleKey } from './key-range.ts';
 import { isLogicallyDeleted } from './live-keys.ts';
 import { hasFilter, PAIR_BYTES, PairList, passes } from './pair-list.ts';
-import { sortCandidates } from './sort.ts';
+import { orderOf, sortCandidates } from './sort.ts';
 import { runAll, type StepBudget, type Steps, spendBytes, yieldIfSpent } from './steps.ts';
 import { walkKeys } from './visit-keys.ts';
 
@@ -229,9 +229,9 @@ function* readSorted(
       ? each
       : findKey(budget.state(), each.key, revision)!,
   );
-  if (pairs.hasMore && pairs.kvs.length !== limit) {
-    const keys = sorted.map(({ key }) => key);
-    orders?.add(orderName(request, ranges, revision), revision, keys, bytesMax);
+  if (orders !== undefined && pairs.hasMore && pairs.kvs.length !== limit) {
+    const order = yield* orderOf(budget, sorted, revision);
+    orders.add(orderName(request, ranges, revision), order, bytesMax);
   }
   return candidates.length >= most ? undefined : visited;
 }

@@ -2,6 +2,7 @@
 
 import { SortOrder, SortTarget } from '../../../include/kvstore.ts';
 import { assert } from '../../base/assert.ts';
+import type { Order } from '../state/sorted-keys.ts';
 import type { Candidate } from './candidate.ts';
 import { type StepBudget, type Steps, yieldIfSpent } from './steps.ts';
 
@@ -36,6 +37,22 @@ export function* sortCandidates(
     runs = merged;
   }
   return runs[0] ?? [];
+}
+
+/** Copies the keys of sorted candidates, in steps. */
+export function* orderOf(
+  budget: StepBudget,
+  sorted: readonly Candidate[],
+  revision: number,
+): Steps<Order> {
+  const bytes = Buffer.allocUnsafeSlow(sorted.reduce((sum, { key }) => sum + key.length, 0));
+  const offsets = new Uint32Array(sorted.length + 1);
+  for (const [slot, { key }] of sorted.entries()) {
+    offsets[slot + 1] = offsets[slot]! + key.copy(bytes, offsets[slot]);
+    budget.visitsLeft -= 1 / SORTS_PER_VISIT;
+    yield* yieldIfSpent(budget);
+  }
+  return { revision, bytes, offsets };
 }
 
 function* merge(

@@ -28,8 +28,8 @@ type Hold = { readonly revision: number; idleSinceMs: number | undefined };
 export class RevisionHolds {
   /** The oldest held revision. All revisions from there on can be read. */
   oldest: number = Number.POSITIVE_INFINITY;
-  readonly sorted: SortedKeys = new SortedKeys();
   readonly #holds = new Map<number, Hold>();
+  readonly sorted: SortedKeys = new SortedKeys(this.#holds);
   /** By key and oldest first, the tombstones to which no stored record leads any more. */
   readonly #tombstones = new Map<string, Buffer[]>();
   #tombstoneBytes = 0;
@@ -108,6 +108,6 @@ export class RevisionHolds {
       if (ends(hold)) this.#holds.delete(id);
       else this.oldest = Math.min(this.oldest, hold.revision);
     }
-    this.sorted.dropWhile((revision) => revision < this.oldest);
+    this.sorted.dropUnheld();
   }
 }

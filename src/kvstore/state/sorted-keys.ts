@@ -1,11 +1,15 @@
 /**
  * Keeps the order of the sorted ranges that are being read in pages, so that each is sorted once.
  * An order has only the keys, and depends only on its request and revision, so lists can share it.
- * If one is missing, its range is sorted again.
+ * A range whose order does not fit is sorted again for its next page.
  */
 
 /** Keys in one buffer. Key `n` is between the offsets `n` and `n + 1`. */
-type Order = { readonly revision: number; readonly bytes: Buffer; readonly offsets: Uint32Array };
+export type Order = {
+  readonly revision: number;
+  readonly bytes: Buffer;
+  readonly offsets: Uint32Array;
+};
 
 /** The memory of an order, apart from its name and its keys. */
 const ORDER_BYTES = 512;
@@ -13,7 +17,12 @@ const ORDER_BYTES = 512;
 /** The orders of one store, by a name that identifies the request and its revision. */
 export class SortedKeys {
   readonly #orders = new Map<string, Order>();
+  readonly #holds: ReadonlyMap<number, { readonly revision: number }>;
   #sizeBytes = 0;
+
+  constructor(holds: ReadonlyMap<number, { readonly revision: number }>) {
+    this.#holds = holds;
+  }
 
   /** Returns the keys of an order after the first `skipCount`, if it is known. */
   find(name: string, skipCount: number): Iterable<Buffer> | undefined {
@@ -21,21 +30,20 @@ export class SortedKeys {
     return order && keysOf(order, skipCount);
   }
 
-  /** Adds an order, and drops the oldest ones beyond `bytesMax`. */
-  add(name: string, revision: number, keys: readonly Buffer[], bytesMax: number): void {
-    if (this.#orders.has(name)) return;
-    const offsets = new Uint32Array(keys.length + 1);
-    for (const [slot, { length }] of keys.entries()) offsets[slot + 1] = offsets[slot]! + length;
-    const order = { revision, bytes: Buffer.concat(keys), offsets };
+  /** Adds an order, unless those in use take `bytesMax` already. */
+  add(name: string, order: Order, bytesMax: number): void {
+    if (this.#sizeBytes >= bytesMax) this.dropUnheld();
+    if (this.#sizeBytes >= bytesMax || this.#orders.has(name)) return;
     this.#sizeBytes += sizeOf(name, order);
-    this.dropWhile(() => this.#sizeBytes > bytesMax);
     this.#orders.set(name, order);
   }
 
-  /** Drops the oldest order for as long as a condition holds. */
-  dropWhile(isUnwanted: (revision: number) => boolean): void {
+  /** Drops the orders of the revisions that no response holds. */
+  dropUnheld(): void {
+    if (this.#orders.size === 0) return;
+    const held = new Set([...this.#holds.values()].map(({ revision }) => revision));
     for (const [name, order] of this.#orders) {
-      if (!isUnwanted(order.revision)) return;
+      if (held.has(order.revision)) continue;
       this.#orders.delete(name);
       this.#sizeBytes -= sizeOf(name, order);
     }

@@ -1,6 +1,7 @@
 /**
  * The rule that bounds unread responses, on the client port and on the native port: a message
- * enters memory only if there is room for it. In multiples of the limit, there is room
+ * enters memory only if there is room for it. In multiples of the limit, and without one large
+ * backlog, there is room
  *
  *   up to 1/2    for data that is read ahead of its client (spare memory);
  *   up to 1      for a large message on a connection that holds others;
@@ -25,9 +26,11 @@ export const LARGE_FRACTION: number = 1 / 4;
 const STREAM_FRACTION = 1 / 32;
 
 /** The unread bytes of one port's clients. A subclass counts them. */
-export class UnreadBudget {
+export abstract class UnreadBudget {
   readonly bytesMax: number;
   usedBytes = 0;
+  /** The largest backlog above LARGE_FRACTION, or 0. */
+  abstract readonly largestBytes: number;
 
   constructor(bytesMax: number) {
     this.bytesMax = bytesMax;
@@ -49,16 +52,13 @@ export class UnreadBudget {
     return Math.min(STREAM_QUEUED_BYTES_MAX, Math.max(SMALL_MESSAGE_BYTES, shareBytes));
   }
 
-  /**
-   * Returns whether a message may be sent on a connection that holds `heldBytes`.
-   * @param exemptBytes the size of one backlog that need not count
-   */
-  admits(heldBytes: number, sizeBytes: number, exemptBytes: number = 0): boolean {
+  /** Returns whether a message may be sent on a connection that holds `heldBytes`. */
+  admits(heldBytes: number, sizeBytes: number): boolean {
     const isSmall = sizeBytes <= SMALL_MESSAGE_BYTES;
     if (isSmall && heldBytes === 0) return true;
     const isHeavy = heldBytes + sizeBytes > STREAM_QUEUED_BYTES_MAX;
     const multiple = !isSmall && heldBytes > 0 ? 1 : isHeavy ? 5 / 4 : 3 / 2;
-    const addedBytes = Math.min(sizeBytes - exemptBytes, this.bytesMax * LARGE_FRACTION);
+    const addedBytes = Math.min(sizeBytes - this.largestBytes, this.bytesMax * LARGE_FRACTION);
     return this.usedBytes + addedBytes <= multiple * this.bytesMax;
   }
 }

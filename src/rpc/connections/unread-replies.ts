@@ -6,13 +6,14 @@ import { SMALL_MESSAGE_BYTES } from '../../../include/memory.ts';
 import { ConnectionRole } from '../../../include/rpc.ts';
 import type { Connection } from './connection.ts';
 import { CLIENT_LIMITS } from './limits.ts';
-import { UnreadBudget } from './unread-budget.ts';
+import { LARGE_FRACTION, UnreadBudget } from './unread-budget.ts';
 
 /** The connection fields that findSlowest uses. */
 export type Unread = Pick<Connection, 'hello' | 'isClosed' | 'queuedBytes' | 'stalledTicks'>;
 
 /** Decides whether there is room for a message to a native client. */
 export class UnreadReplies extends UnreadBudget {
+  largestBytes = 0;
   /** The connections that may have more than a small message queued, with their counted bytes. */
   readonly #holders = new Map<Connection, number>();
   /** The connection that asked last. Its message is counted before the next one. */
@@ -23,6 +24,8 @@ export class UnreadReplies extends UnreadBudget {
   track(connection: Connection): void {
     const bytes = connection.isClosed ? 0 : connection.queuedBytes;
     this.usedBytes += bytes - (this.#holders.get(connection) ?? 0);
+    if (bytes > Math.max(this.largestBytes, this.bytesMax * LARGE_FRACTION))
+      this.largestBytes = bytes;
     if (bytes > 0) this.#holders.set(connection, bytes);
     else this.#holders.delete(connection);
   }
@@ -45,6 +48,7 @@ export class UnreadReplies extends UnreadBudget {
    * Disconnects stalled clients if others wait for room. A watcher may otherwise stall for long.
    */
   tick(): void {
+    this.largestBytes = 0;
     for (const each of this.#holders.keys()) {
       if (this.#isAwaited && each.stalledTicks >= CLIENT_LIMITS.stallTicksMax)
         each.dropSlowReader();

@@ -8,8 +8,10 @@ import { MEMORY_BASE_BYTES } from '../../../include/memory.ts';
 import { toJson } from '../../../src/etcd/protobuf/json.ts';
 import { AuthService } from '../../../src/etcd/schema/auth.ts';
 import { KVService, RangeRequest, RequestOp, TxnRequest } from '../../../src/etcd/schema/kv.ts';
+import { Outboxes } from '../../../src/gateway/calls/outbox.ts';
 import { rangeRequest, txnRequest } from '../../../src/gateway/v3/kv-requests.ts';
 import { rangeResponse, txnResponse } from '../../../src/gateway/v3/kv-responses.ts';
+import { SLICE_BYTES } from '../../../src/gateway/v3/paged/paged-response.ts';
 import { SortedKeys } from '../../../src/kvstore/state/sorted-keys.ts';
 import { PacedClient } from '../../conformance/paced-client.ts';
 import { clientOf } from '../../node/admit/auth-fixture.ts';
@@ -149,4 +151,14 @@ t.test('a list starts again if a compaction follows its first page', async (t) =
   };
   const { kvs, count } = await grpc.call(KVService.Range, BIG);
   t.strictSame([kvs.length, count], [COUNT - 1, COUNT - 1]);
+});
+
+t.test('the part that a paused stream has queued does not keep its page in memory', async (t) => {
+  const { grpc } = await start(t);
+  const retained = t.capture(Outboxes.prototype, 'retain', Outboxes.prototype.retain);
+  await grpc.start(KVService.Range, BIG).started;
+  t.strictSame(
+    retained.args().map(([{ buffer }]) => buffer.byteLength),
+    [SLICE_BYTES],
+  );
 });

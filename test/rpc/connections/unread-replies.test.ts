@@ -65,3 +65,11 @@ t.test('the cost of hasRoom does not grow with the number of clients', async (t)
   replies.tick();
   t.ok(replies.hasRoom(clients.at(-1), 100_000), 'a partial read makes room');
 });
+
+t.test('slow huge replies leave room for ordinary ones', async (t) => {
+  for (const hugeBytes of [5e6, 9e6, 13e6, 16e6]) {
+    const replies = new UnreadReplies(32e6);
+    while (replies.hasRoom(unread(0, 0), hugeBytes)) replies.track(unread(hugeBytes, 0));
+    t.ok(replies.hasRoom(unread(0, 0), 4e6), `${hugeBytes} bytes`);
+  }
+});

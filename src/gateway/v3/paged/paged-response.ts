@@ -201,17 +201,13 @@ export class PagedResponse {
       const mayStay = this.#kept.has(page) || (await this.#readAgain(page, isLast));
       if (call.isEnded) throw new KvorumError(ErrorCode.Cancelled);
       do {
-        write(this.#slice(page, offset, mayStay));
+        // A view would keep the whole page in memory, even after the call has ended.
+        write(Buffer.from(this.#kept.get(page)!.subarray(offset, offset + SLICE_BYTES)));
         offset += SLICE_BYTES;
       } while (offset < page.length && call.queuedBytes === 0);
       if (!mayStay) this.#drop(page);
     }
     this.#drop(page);
-  }
-
-  #slice(page: Page, offset: number, isView: boolean): Buffer {
-    const view = this.#kept.get(page)!.subarray(offset, offset + SLICE_BYTES);
-    return isView ? view : Buffer.from(view);
   }
 
   /** Brings a page into memory, and returns whether it may stay there until it has been sent. */
@@ -237,7 +233,7 @@ export class PagedResponse {
         this.#endClaim();
         reject(new KvorumError(code));
       };
-      const shed = (): void => fail(ErrorCode.TooManyRequests);
+      const shed = isTurn ? () => fail(ErrorCode.TooManyRequests) : undefined;
       this.#endClaim = call.outbox.reserve(PAGED_RESPONSE_BYTES, resolve, shed, isTurn);
       call.onEnded = () => fail(ErrorCode.Cancelled);
       if (call.isEnded) call.onEnded();
