@@ -225,7 +225,7 @@ export class PagedResponse {
 
   // ---- memory and the node ----
 
-  /** Waits until room for a small page is reserved, which lasts until `#endClaim`. */
+  /** Waits until room for one part is reserved, which lasts until `#endClaim`. */
   #claim(isTurn: boolean): Promise<void> {
     const call = this.#call;
     return new Promise((resolve, reject) => {
@@ -234,7 +234,7 @@ export class PagedResponse {
         reject(new KvorumError(code));
       };
       const shed = isTurn ? () => fail(ErrorCode.TooManyRequests) : undefined;
-      this.#endClaim = call.outbox.reserve(PAGED_RESPONSE_BYTES, resolve, shed, isTurn);
+      this.#endClaim = call.outbox.reserve(SLICE_BYTES, resolve, shed, isTurn);
       call.onEnded = () => fail(ErrorCode.Cancelled);
       if (call.isEnded) call.onEnded();
     });
