@@ -9,6 +9,7 @@ import { BackupError } from '../../include/backup.ts';
 import { EMPTY_HEAD, type Head, readHead } from './format/head.ts';
 import { listLinks, withLinks } from './format/links.ts';
 import { type BackupFile, type FileKind, indexText, parseFiles } from './format/names.ts';
+import { requestEach } from './target/concurrent.ts';
 import type { Target } from './target/target.ts';
 
 const TIMELINE_ID = /^[0-9a-f]{12}-\d{1,6}$/;
@@ -45,19 +46,18 @@ export type RestoreRange = {
 
 /** Returns the timelines of a target, oldest first. @throws BackupError */
 export async function readHeads(target: Target): Promise<TimelineHead[]> {
-  const heads: TimelineHead[] = [];
-  for (const { name: id } of await target.list('')) {
-    if (!TIMELINE_ID.test(id)) continue;
+  const folders = (await target.list('')).filter(({ name }) => TIMELINE_ID.test(name));
+  const heads = await requestEach(folders, async ({ name: id }): Promise<TimelineHead[]> => {
     try {
-      heads.push({ id, head: await readHead(target, id), headProblem: undefined });
+      return [{ id, head: await readHead(target, id), headProblem: undefined }];
     } catch (cause) {
       if (!(cause instanceof BackupError) || cause.fileFault === undefined) throw cause;
       // SeaweedFS, like a file system, still lists the folders of a timeline whose files are gone.
-      if (cause.fileFault === 'missing' && !(await hasFiles(target, id))) continue;
-      heads.push({ id, head: EMPTY_HEAD, headProblem: cause.message });
+      if (cause.fileFault === 'missing' && !(await hasFiles(target, id))) return [];
+      return [{ id, head: EMPTY_HEAD, headProblem: cause.message }];
     }
-  }
-  return heads.sort((one, other) => one.head.createdMs - other.head.createdMs);
+  });
+  return heads.flat().sort((one, other) => one.head.createdMs - other.head.createdMs);
 }
 
 async function hasFiles(target: Target, id: string): Promise<boolean> {

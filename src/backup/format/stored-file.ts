@@ -8,6 +8,7 @@ import { pipeline, Readable } from 'node:stream';
 import { createGunzip, gzipSync } from 'node:zlib';
 import { BackupError } from '../../../include/backup.ts';
 import { StoreError } from '../../../include/kvstore.ts';
+import { fetchingAhead } from '../target/concurrent.ts';
 import { reasonOf, type Target } from '../target/target.ts';
 import { type BackupFile, checksumOf } from './names.ts';
 
@@ -21,6 +22,14 @@ export type Reader = {
   /** Receives the size of each piece that is downloaded. It may throw to cancel the download. */
   readonly onRead?: (sizeBytes: number) => void;
 };
+
+/** The part of a Reader that downloads files. */
+export type FileReader = Omit<Reader, 'target'> & { readonly target: Pick<Target, 'url' | 'get'> };
+
+/** Returns a reader that fetches `files` ahead. Read them in that order. */
+export function readerOfAll(reader: Reader, files: readonly BackupFile[]): FileReader {
+  return { ...reader, target: fetchingAhead(reader.target, files) };
+}
 
 /**
  * Compresses and encrypts content, and passes the stored bytes to `write`. Each piece becomes one
@@ -48,7 +57,7 @@ export async function encodeFile(
 }
 
 /** Downloads a file and compares it with the checksum in its name. @throws BackupError */
-export async function checkFile(reader: Omit<Reader, 'identities'>, file: BackupFile) {
+export async function checkFile(reader: Omit<FileReader, 'identities'>, file: BackupFile) {
   for await (const _ of download(reader, file));
 }
 
@@ -59,7 +68,7 @@ export async function checkFile(reader: Omit<Reader, 'identities'>, file: Backup
  * @throws BackupError naming the file, if it is missing or corrupt or no key matches; StoreError
  */
 export async function readFile<T>(
-  reader: Reader,
+  reader: FileReader,
   file: BackupFile,
   consume: (content: AsyncIterable<Buffer>) => Promise<T>,
 ): Promise<T> {
@@ -91,7 +100,7 @@ export async function readFile<T>(
 }
 
 async function* download(
-  { target, onRead }: Omit<Reader, 'identities'>,
+  { target, onRead }: Omit<FileReader, 'identities'>,
   file: BackupFile,
 ): AsyncIterable<Buffer> {
   const sha256 = createHash('sha256');

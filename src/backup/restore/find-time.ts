@@ -15,7 +15,7 @@ import type { LogIndex } from '../../../include/raft.ts';
 import type { Timeline } from '../catalog.ts';
 import { decodeBatches } from '../format/changes.ts';
 import type { BackupFile } from '../format/names.ts';
-import { type Reader, readFile } from '../format/stored-file.ts';
+import { type FileReader, type Reader, readerOfAll, readFile } from '../format/stored-file.ts';
 import { formatPoint, formatTime } from './point.ts';
 import { StampSearch } from './stamp-search.ts';
 import {
@@ -105,10 +105,13 @@ async function searchGap(
   timeMs: number,
 ): Promise<LogIndex | undefined> {
   const search = new StampSearch(gap, gap.term, timeMs);
-  for (const file of changes) {
-    if (file.index <= gap.from.index || file.firstIndex > gap.to.index) continue;
-    if (file.isStart) return undefined;
-    await readBatches(reader, file, ({ entries }) => {
+  const files = changes.filter(
+    (file) => file.index > gap.from.index && file.firstIndex <= gap.to.index,
+  );
+  if (files.some(({ isStart }) => isStart)) return undefined;
+  const ahead = readerOfAll(reader, files);
+  for (const file of files) {
+    await readBatches(ahead, file, ({ entries }) => {
       for (const entry of entries) search.read(entry);
     });
   }
@@ -116,7 +119,7 @@ async function searchGap(
 }
 
 function readBatches(
-  reader: Reader,
+  reader: FileReader,
   file: BackupFile,
   visit: (batch: EntryBatch) => void,
 ): Promise<void> {

@@ -17,7 +17,7 @@ import {
   restoreDirectory,
   restoredClusterId,
 } from '../../node/start/restore.ts';
-import { type Reader, readFile } from '../format/stored-file.ts';
+import { type Reader, readerOfAll, readFile } from '../format/stored-file.ts';
 import type { RestorePlan } from './plan.ts';
 import { readChanges } from './read-changes.ts';
 import { flushStore, replayBatch } from './replay.ts';
@@ -102,9 +102,10 @@ export function fillFromPlan(reader: Reader, { snapshot, changes, point }: Resto
       fillFromSnapshot(snapshotStreamOf(content), snapshot.fingerprint)(load, path),
     );
     const store = await openStore(locationOfMap(map, path));
+    const ahead = readerOfAll(reader, changes);
     let isReached = false;
     for (const [slot, file] of changes.entries()) {
-      await readFile(reader, file, async (content) => {
+      await readFile(ahead, file, async (content) => {
         // The rest of the file is read after the goal too, because its checksum covers all of it.
         for await (const batch of readChanges(content, file, changes[slot - 1])) {
           if (!isReached) isReached = await replayBatch(store, batch, point);

@@ -5,7 +5,7 @@ import { SnapshotSummary } from '../../kvstore/snapshots/summary.ts';
 import { findContradictions, findMissing, type Timeline } from '../catalog.ts';
 import { readHead } from '../format/head.ts';
 import { type BackupFile, indexOf } from '../format/names.ts';
-import { checkFile, type Reader, readFile } from '../format/stored-file.ts';
+import { checkFile, type Reader, readerOfAll, readFile } from '../format/stored-file.ts';
 import { readChanges } from './read-changes.ts';
 import { snapshotStreamOf } from './snapshot-stream.ts';
 
@@ -20,14 +20,15 @@ export async function verifyTimeline(reader: Reader, timeline: Timeline): Promis
   const contradictions = findContradictions(url, timeline.changes).map(({ problem }) => problem);
   const problems = [...findMissing(url, timeline), ...contradictions];
   const files = [...timeline.snapshots, ...timeline.changes];
+  const ahead = readerOfAll(reader, files);
   for (const [slot, file] of files.entries()) {
     const decode = async (content: AsyncIterable<Buffer>): Promise<void> => {
       if (file.firstIndex === 0) return decodeSnapshot(content, file);
       for await (const _ of readChanges(content, file, files[slot - 1]));
     };
     try {
-      if (file.isEncrypted && reader.identities.length === 0) await checkFile(reader, file);
-      else await readFile(reader, file, decode);
+      if (file.isEncrypted && reader.identities.length === 0) await checkFile(ahead, file);
+      else await readFile(ahead, file, decode);
     } catch (cause) {
       if (!(cause instanceof BackupError) || cause.fileFault === undefined) throw cause;
       if (cause.fileFault === 'missing' && (await hasExpired(reader, timeline, file))) continue;

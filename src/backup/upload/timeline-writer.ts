@@ -18,6 +18,7 @@ import { type Head, writeHead } from '../format/head.ts';
 import { listLinks, nameLink, withLinks } from '../format/links.ts';
 import { type BackupFile, byIndex, indexOf } from '../format/names.ts';
 import { checkFile } from '../format/stored-file.ts';
+import { requestEach } from '../target/concurrent.ts';
 import type { Body, Target } from '../target/target.ts';
 
 /** Maximum members that a head notes. Only the founding ones matter, which come first. */
@@ -221,17 +222,17 @@ export class TimelineWriter {
     if (oldest === undefined) return;
     // A full target has no space for the head until files are removed.
     if (expired.length > 0) await this.saveHead().catch(() => {});
-    for (const { name, link } of expired) {
+    await requestEach(expired, async ({ name, link }) => {
       await this.#target.remove(name);
       if (link !== undefined) await this.#target.remove(nameLink({ name, link }));
-    }
+    });
     for (const kind of ['snapshots', 'changes', 'links']) {
       const folder = `${this.id}/${kind}/`;
       // Names start with an index. This also removes the drafts of interrupted uploads.
-      for (const { name } of await this.#target.list(folder)) {
-        const isObsolete = /^\d{16}-/.test(name) && indexOf(name) < oldest.index;
-        if (isObsolete) await this.#target.remove(folder + name);
-      }
+      const obsolete = (await this.#target.list(folder)).filter(
+        ({ name }) => /^\d{16}-/.test(name) && indexOf(name) < oldest.index,
+      );
+      await requestEach(obsolete, ({ name }) => this.#target.remove(folder + name));
     }
     if (expired.length === 0) return;
     await this.refresh();

@@ -5,6 +5,7 @@ import { type BackupConfig, BackupError } from '../../../include/backup.ts';
 import type { FoundingObstacle } from '../../../include/node.ts';
 import { readHeads } from '../../backup/catalog.ts';
 import { hasBornId } from '../../backup/format/born-id.ts';
+import { requestEach } from '../../backup/target/concurrent.ts';
 import { openTarget } from '../../backup/target/open-target.ts';
 import type { Target } from '../../backup/target/target.ts';
 
@@ -49,10 +50,10 @@ export async function findFoundingObstacle(
 }
 
 async function findTimeline(target: Target, clusterId?: bigint): Promise<string | undefined> {
-  for (const { id, head } of (await readHeads(target)).toReversed()) {
-    if (head.index === 0) continue;
-    if (clusterId === undefined || head.clusterId === clusterId.toString(16)) return id;
-    if (await hasBornId(target, id, clusterId)) return id;
-  }
-  return undefined;
+  const written = (await readHeads(target)).filter(({ head }) => head.index > 0);
+  if (clusterId === undefined) return written.at(-1)?.id;
+  const ownSlot = written.findLastIndex(({ head }) => head.clusterId === clusterId.toString(16));
+  const later = written.slice(ownSlot + 1);
+  const areRestored = await requestEach(later, ({ id }) => hasBornId(target, id, clusterId));
+  return (later[areRestored.lastIndexOf(true)] ?? written[ownSlot])?.id;
 }

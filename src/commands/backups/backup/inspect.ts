@@ -13,6 +13,7 @@ import {
 import { formatTime } from '../../../backup/restore/point.ts';
 import { gapsBetween, trustedSpans, UNKNOWN_TERM } from '../../../backup/restore/time-spans.ts';
 import { verifyTimeline } from '../../../backup/restore/verify.ts';
+import { requestEach } from '../../../backup/target/concurrent.ts';
 import type { Target } from '../../../backup/target/target.ts';
 import { formatByteSize } from '../../../base/byte-size.ts';
 import type { CommandContext } from '../../line/context.ts';
@@ -63,11 +64,8 @@ export function verifyBackups(context: CommandContext, argv: ArgumentsCamelCase)
 }
 
 async function readTimelines(target: Target, id: string | undefined): Promise<Timeline[]> {
-  const timelines: Timeline[] = [];
-  for (const head of await readHeads(target)) {
-    if (id === undefined || head.id === id) timelines.push(await readTimeline(target, head));
-  }
-  if (timelines.length > 0) return timelines;
+  const heads = (await readHeads(target)).filter((head) => id === undefined || head.id === id);
+  if (heads.length > 0) return requestEach(heads, (head) => readTimeline(target, head));
   throw noBackups(id === undefined ? target.url : `${target.url}/${id}`);
 }
 

@@ -3,6 +3,7 @@
 import type { TargetConfig } from '../../../../include/backup.ts';
 import { chainFrom, readHeads, readTimeline, type Timeline } from '../../../backup/catalog.ts';
 import { describeTimelines, type TimelineCopy } from '../../../backup/lineage.ts';
+import { requestEach } from '../../../backup/target/concurrent.ts';
 import { openTarget } from '../../../backup/target/open-target.ts';
 import type { Environment, Target } from '../../../backup/target/target.ts';
 import { readSnapshotState } from '../../backups/snapshot/open-snapshot.ts';
@@ -77,10 +78,9 @@ export async function describeTarget(
   target: Target,
 ): Promise<Findings | undefined> {
   const heads = await readHeads(target);
-  const all: Findings[] = [];
-  for (const [slot, copy] of describeTimelines(heads).entries()) {
-    all.push(describeTimeline(location, await readTimeline(target, heads[slot]!), copy));
-  }
+  const all = await requestEach(describeTimelines(heads), async (copy, slot) =>
+    describeTimeline(location, await readTimeline(target, heads[slot]!), copy),
+  );
   return all.length === 0 ? undefined : mergeFindings(all);
 }
 
