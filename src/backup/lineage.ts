@@ -4,6 +4,9 @@
  * Clocks do not decide this. A leader that opens a timeline notes the state of all other heads. Its
  * timeline follows another for as long as that one's head stays the same. Two timelines that were
  * written at the same time never follow each other.
+ *
+ * A timeline replaces those that it follows, except for its own successors. A cluster that runs
+ * after its successor may be production after a drill, or an old machine that came back by mistake.
  */
 
 import type { SourceCluster } from '../../include/backup.ts';
@@ -94,7 +97,12 @@ export function describeTimelines(heads: readonly TimelineHead[]): TimelineCopy[
     parents.delete(history);
     const isRelative = (other: TimelineHead): boolean =>
       other !== own && lines.get(other.id)!.at(-1) === lines.get(id)!.at(-1);
-    const replaced = heads.filter((other) => isRelative(other) && follows(own, other));
+    const isSuccessor = (other: TimelineHead): boolean =>
+      !lines.get(id)!.includes(other.id) &&
+      (id in other.head.seen || lines.get(other.id)!.map(historyOf).includes(history));
+    const replaced = heads.filter(
+      (other) => isRelative(other) && follows(own, other) && !isSuccessor(other),
+    );
     return {
       history,
       ancestors: [...parents].reverse().map((parent) => ({ history: parent, index: undefined })),
@@ -111,6 +119,11 @@ export function describeTimelines(heads: readonly TimelineHead[]): TimelineCopy[
 export function latestTimelines(heads: readonly TimelineHead[]): TimelineHead[] {
   const latest = findLatest(describeTimelines(heads)).map(({ timeline }) => timeline);
   return heads.filter(({ id }) => latest.includes(id));
+}
+
+/** Returns the timelines after which no related one was written. */
+export function lastWritten(heads: readonly TimelineHead[]): TimelineHead[] {
+  return heads.filter((own) => !relativesOf(own, heads).some((other) => follows(other, own)));
 }
 
 /** Returns for each timeline its id, followed by its parent and all earlier ancestors. */

@@ -4,6 +4,8 @@ import t, { type Test } from 'tap';
 import type { BackupConfig } from '../../include/backup.ts';
 import { chooseTimeline } from '../../src/backup/restore/choose-timeline.ts';
 import { verifyTimeline } from '../../src/backup/restore/verify.ts';
+import { diagnose } from '../../src/commands/maintenance/diagnose/advice.ts';
+import { describeTarget } from '../../src/commands/maintenance/diagnose/read-archives.ts';
 import { ModelSite } from './model-site.ts';
 
 t.setTimeout(900_000);
@@ -285,10 +287,41 @@ t.test(
     const nested = await site.succeed(repeated, await run(repeated, 'a repeated restore'));
     await run(nested, 'a restore of a restore');
     await run(await site.succeed(nested), 'a forced cluster');
-    cluster.start();
-    await run(cluster, 'a return to the first cluster');
   },
 );
+
+for (const kind of ['restore', 'force', 'repeated restore']) {
+  t.test(`nothing chooses between a ${kind} and a cluster that returned after it`, async (t) => {
+    const { site, cluster, id } = await setUp(t);
+    const run = async (next: typeof cluster): Promise<string> => {
+      next.start();
+      next.put('key');
+      const timeline = await site.wait(next);
+      next.kill();
+      return timeline;
+    };
+    cluster.kill();
+    const old = kind === 'repeated restore' ? await site.succeed(cluster, id) : cluster;
+    await run(old);
+    const successor = await site.succeed(cluster, kind === 'force' ? undefined : id);
+    const ids = [await run(successor), await run(old)];
+
+    const findings = await describeTarget('target', site.reader.target);
+    const { advice } = diagnose({ ...findings, caller: { backupFlags: [] } });
+    t.match(advice, { verdict: 'conflict', summary: /cannot tell/, options: { length: 2 } });
+    for (const text of [await site.restore().catch(String), advice.summary]) {
+      t.match(text, '--timeline');
+      for (const each of ids) t.match(text, new RegExp(`${each} was written until \\d{4}-`));
+    }
+    t.equal(await site.restore({}, ids[0]), successor.latest.hash);
+    t.equal(await site.restore({}, ids[1]), old.latest.hash);
+    t.equal(await run(old), ids[1], 'the returned cluster keeps its timeline');
+
+    const chosen = await site.succeed(successor, ids[0]);
+    await run(chosen);
+    t.equal(await site.restore(), chosen.latest.hash, 'a restore of either ends the doubt');
+  });
+}
 
 t.test('a drill that ran beside a quiet cluster never replaces it', async (t) => {
   const { site, cluster, id } = await setUp(t);

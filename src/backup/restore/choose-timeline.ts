@@ -4,6 +4,7 @@ import { BackupError } from '../../../include/backup.ts';
 import { readHeads, readTimeline, type Timeline, type TimelineHead } from '../catalog.ts';
 import { latestTimelines, relativesOf } from '../lineage.ts';
 import type { Target } from '../target/target.ts';
+import { formatTime } from './point.ts';
 
 /**
  * Returns the timeline to restore, or undefined if the target has no backups. Without an id, that
@@ -36,5 +37,11 @@ export async function chooseTimeline(
 export function timelineNeeded(what: string, choices: readonly TimelineHead[]): BackupError {
   const ids = choices.map(({ id }) => id).join(', ');
   const remedy = `see \`kvorum backup list\`, and restore with --timeline set to one of ${ids}`;
-  return new BackupError(`${what}: ${remedy}`);
+  const times = choices.map(({ id, head }) => `\n  ${describeEnd(id, head.currentMs)}`);
+  return new BackupError(`${what}: ${remedy}${times.join('')}`);
+}
+
+/** Says until when a timeline was written, by the clock of its cluster. */
+export function describeEnd(id: string, currentMs: number | undefined): string {
+  return `${id} was written until ${currentMs ? formatTime(currentMs) : 'an unknown time'}`;
 }

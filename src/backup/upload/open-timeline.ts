@@ -8,13 +8,7 @@ import { readHeads, type TimelineHead } from '../catalog.ts';
 import { EMPTY_HEAD, type Head } from '../format/head.ts';
 import { listLinks } from '../format/links.ts';
 import type { BackupFile } from '../format/names.ts';
-import {
-  findParent,
-  latestTimelines,
-  nextTimelineId,
-  noteOthers,
-  timelinesOf,
-} from '../lineage.ts';
+import { findParent, lastWritten, nextTimelineId, noteOthers, timelinesOf } from '../lineage.ts';
 import type { Target } from '../target/target.ts';
 import { Claims, type Comparison, compareWithLog } from './claims.ts';
 import { TimelineWriter } from './timeline-writer.ts';
@@ -64,7 +58,7 @@ export async function openTimeline(options: OpenOptions): Promise<OpenedTimeline
   const own = timelinesOf(incarnation, heads);
   const others = heads.filter((each) => !own.includes(each));
   const ancestor = findParent(others, cluster, restoredFrom);
-  const current = latestTimelines(own);
+  const current = lastWritten(own);
   for (const timeline of own.toReversed()) {
     // The member that began the timeline may not have known the cluster's ancestors.
     const parent = timeline.head.parent || (ancestor in timeline.head.seen ? ancestor : '');

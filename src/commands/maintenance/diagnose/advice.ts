@@ -6,7 +6,8 @@
  * - If several histories hold writes of their own, each gets an option, the latest first.
  */
 
-import { Descent, isLater } from '../../../node/standing/descent.ts';
+import { describeEnd } from '../../../backup/restore/choose-timeline.ts';
+import { Descent, findLatest, isLater } from '../../../node/standing/descent.ts';
 import { generationOf } from '../../../node/standing/evidence.ts';
 import { clientLine, dataDirOf } from './command-lines.ts';
 import {
@@ -174,7 +175,7 @@ function choose(facts: Case, all: readonly Seating[]): Decision {
     : ', and cannot tell which one your clients need';
   const summary =
     `Histories ${names.slice(0, -1).join(', ')} and ${names.at(-1)} may each hold writes that ` +
-    `another lacks. kvorum cannot merge them${order}.`;
+    `another lacks. kvorum cannot merge them${order}.${describeTimelineChoice(all)}`;
   const options = all.flatMap((seating) =>
     keepOptions(facts, seating)
       .slice(0, 1)
@@ -184,6 +185,16 @@ function choose(facts: Case, all: readonly Seating[]): Decision {
       })),
   );
   return { verdict: 'conflict', summary, options: [...findUnseen(facts, all), ...options] };
+}
+
+/** Returns what `backup restore` says if it cannot choose among these histories' timelines. */
+function describeTimelineChoice(all: readonly Seating[]): string {
+  const backups = all.flatMap(({ history }) => history.sources).filter(({ timeline }) => timeline);
+  const latest = findLatest(backups);
+  const ends = latest
+    .filter((one) => latest.some((other) => other !== one && other.location === one.location))
+    .map(({ timeline, currentMs }) => describeEnd(timeline, currentMs));
+  return ends.length === 0 ? '' : ` A restore needs --timeline: ${ends.join(', and ')}.`;
 }
 
 /** A member has met a history, or a part of its own, that is not among the sources. */

@@ -170,11 +170,13 @@ t.test('the backup of a later history comes before an intact old majority', asyn
   t.match(advice.options[2]!.loses, /only history B has.*kept in \/b/);
 });
 
-t.test("a drill's timeline is not restored once the cluster has run again", async (t) => {
-  const own = backup(9, { replaces: [`${SECOND}-1`] });
+t.test('a cluster that ran again after its successor may be started or replaced', async (t) => {
   const all = [0, 1, 2].map((id) => directory(id, 9));
-  const advice = advise(...all, own, successor({ replaces: [] }));
-  t.match(advice, { verdict: 'stopped', options: [{ action: 'start', loses: /history B/ }] });
+  t.match(advise(...all, backup(9), successor({ replaces: [] })), {
+    verdict: 'conflict',
+    summary: /cannot tell.*--timeline/,
+    options: [{ action: 'start', loses: /history B/ }, { action: 'restore' }],
+  });
 });
 
 t.test('of two timelines of one history, the one that ran last is restored', async (t) => {
