@@ -2,6 +2,7 @@
 
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import type { ByteSource } from '../../include/etcd-files.ts';
+import { reportStartProgress } from '../base/start-progress.ts';
 import { corruptFileError } from './corruption.ts';
 
 /** Bounds of the read-ahead size, which doubles while reads are sequential. */
@@ -51,6 +52,7 @@ function readExactly(descriptor: number, offset: number, sizeBytes: number): Buf
   const bytes = Buffer.allocUnsafeSlow(sizeBytes);
   for (let end = 0; end < sizeBytes; ) {
     const readBytes = readSync(descriptor, bytes, end, sizeBytes - end, offset + end);
+    reportStartProgress();
     if (readBytes === 0) throw corruptFileError('the file was truncated while it was being read');
     end += readBytes;
   }

@@ -8,8 +8,9 @@ import { FaultKind, NodeFault } from '../../include/node.ts';
 import { type ServerConfig, ServerError, ServerExitCode } from '../../include/server.ts';
 import { createSystemClock } from '../base/clock.ts';
 import { messageOf } from '../base/errors.ts';
+import { observeStartProgress } from '../base/start-progress.ts';
 import { startServer } from './server.ts';
-import { findServiceManager, type ServiceManager } from './service-manager.ts';
+import { findServiceManager } from './service-manager.ts';
 import type { StartObserver } from './start-observer.ts';
 import { keepTrimming, trimAllocator } from './threads/trim-allocator.ts';
 import { Ballast, tuneV8 } from './threads/v8-tuning.ts';
@@ -32,11 +33,16 @@ export async function runInForeground(
   { environment, handlesHangup, ...observer }: ForegroundOptions,
 ): Promise<void> {
   let stopRequested: Promise<void> | undefined;
-  let manager: ServiceManager | undefined;
   let startLog: Log | undefined;
   // A container that is stopped during its start has not failed.
   const exitAtOnce = (): never => process.exit(0);
   if (process.pid === 1) process.on('SIGTERM', exitAtOnce).on('SIGINT', exitAtOnce);
+  let onLogOpened: (log: Log) => void = () => {};
+  const opened = new Promise<Log>((resolve) => {
+    onLogOpened = resolve;
+  });
+  const manager = await findServiceManager(environment, createSystemClock(), opened);
+  observeStartProgress(manager?.progress);
   // Until this is called, as during discovery, a signal ends the process at once.
   const onStarting = (log: Log, reopenLog: () => void): void => {
     process.off('SIGTERM', exitAtOnce).off('SIGINT', exitAtOnce);
@@ -48,7 +54,7 @@ export async function runInForeground(
       process.once('SIGTERM', resolve);
       process.once('SIGINT', resolve);
     });
-    manager = findServiceManager(environment, createSystemClock(), log);
+    onLogOpened(log);
   };
   const host = { ...observer, onStarting, onFatal: exitOnFatal, trimAllocator };
   const server = await startServer(config, host).catch((cause: unknown) => {
@@ -61,6 +67,7 @@ export async function runInForeground(
       ? cause
       : new ServerError(messageOf(cause), exitCodeOf(cause));
   });
+  observeStartProgress(undefined);
   tuneV8(Ballast.Node, config.limits);
   keepTrimming();
   manager?.ready();

@@ -1,6 +1,6 @@
 /**
- * systemd integration: sends the readiness, watchdog and stopping notifications of sd_notify(3).
- * Nothing is sent if $NOTIFY_SOCKET is not set.
+ * systemd integration: sends the progress, readiness, watchdog and stopping notifications of
+ * sd_notify(3). Nothing is sent if $NOTIFY_SOCKET is not set.
  *
  * By default systemd accepts notifications only from a unit's main process, and etcd's units rely
  * on that default. The socket is a Unix datagram socket, which Node cannot open, so an addon does.
@@ -14,6 +14,7 @@
 import { spawn } from 'node:child_process';
 import type { Log } from '../../include/log.ts';
 import type { Clock } from '../base/clock.ts';
+import { messageOf } from '../base/errors.ts';
 
 /** The shell ignores signals, so that it survives to report that the node is stopping. */
 const NOTIFY_SCRIPT = `
@@ -22,6 +23,12 @@ const NOTIFY_SCRIPT = `
   while read -r state; do systemd-notify "$state"; done
 `;
 
+/** For how long a start may make no progress. It is the TimeoutStartSec of the shipped unit. */
+const START_STALL_MS_MAX = 300_000;
+
+/** The least time between two extensions of the start timeout. */
+const EXTEND_INTERVAL_MS = 1_000;
+
 type Environment = Readonly<Record<string, string | undefined>>;
 
 /** Sends one notification, such as `READY=1`. */
@@ -29,6 +36,8 @@ type Send = (state: string) => void;
 
 /** Notifications to the service manager that started this process. */
 export type ServiceManager = {
+  /** Extends the start timeout. It works while the event loop is blocked, and never throws. */
+  readonly progress: () => void;
   /** Reports that the node is serving, and starts the watchdog keep-alives. */
   readonly ready: () => void;
   /** Reports that the node is stopping. Watchdog keep-alives continue until the process exits. */
@@ -38,26 +47,44 @@ export type ServiceManager = {
 /**
  * Connects to the service manager. Call it early, while the process is small.
  *
+ * @param opened resolves when the server has a log
  * @returns undefined if there is none
  */
-export function findServiceManager(
+export async function findServiceManager(
   environment: Environment,
   clock: Clock,
-  log: Log,
-): ServiceManager | undefined {
+  opened: Promise<Log>,
+): Promise<ServiceManager | undefined> {
   const { NOTIFY_SOCKET: address } = environment;
   if (!address) return undefined;
-  const failed = (cause: Error): void =>
-    log.warn('service manager cannot be told', { reason: cause.message });
-  const sender = address.startsWith('/')
-    ? openSocketSender(address, failed).catch((cause: Error) => {
+  let lastReason: string | undefined;
+  const failed = (cause: unknown): void => {
+    const reason = messageOf(cause);
+    if (reason === lastReason) return;
+    lastReason = reason;
+    void opened.then((log) => log.warn('service manager cannot be told', { reason }));
+  };
+  const send = address.startsWith('/')
+    ? await openSocketSender(address, failed).catch(({ message: reason }: Error) => {
         const remedy = 'the unit needs NotifyAccess=all';
-        log.warn('falling back to systemd-notify', { reason: cause.message, remedy });
+        void opened.then((log) => log.warn('falling back to systemd-notify', { reason, remedy }));
         return openShellSender(environment, failed);
       })
-    : Promise.resolve(openShellSender(environment, failed));
-  const notify: Send = (state) => void sender.then((send) => send(state)).catch(failed);
+    : openShellSender(environment, failed);
+  const notify: Send = (state) => {
+    try {
+      send(state);
+    } catch (cause) {
+      failed(cause);
+    }
+  };
+  let extendedMs = Number.NEGATIVE_INFINITY;
   return {
+    progress: () => {
+      if (clock.nowMs() - extendedMs < EXTEND_INTERVAL_MS) return;
+      extendedMs = clock.nowMs();
+      notify(`EXTEND_TIMEOUT_USEC=${START_STALL_MS_MAX * 1_000}`);
+    },
     ready: () => {
       notify('READY=1');
       const watchdogMs = readWatchdogMs(environment);

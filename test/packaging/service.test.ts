@@ -102,6 +102,41 @@ t.test(
   },
 );
 
+t.test('reading a WAL and restoring a backup each extend the start timeout', async (t) => {
+  const { directory, endpoints } = await createCluster(t, { size: 1 });
+  const variables = await fakeManager(directory);
+  const flags = ['--id=0', '--backup-target=backups', '--backup-auto-restore'];
+  const run = async (dataDir: string): Promise<string> => {
+    const args = ['serve', ...flags, `--data-dir=${dataDir}`];
+    const node = new NodeProcess(args, directory, variables).endWith(t);
+    await node.untilTold(/READY/);
+    t.match(await runCommand(['backup', 'wait', `--endpoints=${endpoints}`]), { code: 0 });
+    await node.stop('SIGTERM');
+    return node.errorOutput;
+  };
+  await run('old');
+  for (const dataDir of ['old', 'new']) {
+    t.match(await run(dataDir), /EXTEND_TIMEOUT_USEC=300000000\n.*READY=1\nhere: STOPPING=1\n$/s);
+  }
+});
+
+t.test('a step that blocks the event loop extends it repeatedly', needs('perl'), async (t) => {
+  const path = join((await createCluster(t, { size: 1 })).directory, 'notify');
+  const receiver = new Child(['perl', '-e', RECEIVER, path]).endWith(t);
+  await receiver.line(0);
+  const url = import.meta.resolve('../../src/server/service-manager.ts');
+  const script = `
+    import { findServiceManager } from '${url}';
+    let nowMs = 0;
+    const manager = await findServiceManager({ NOTIFY_SOCKET: '${path}' }, { nowMs: () => nowMs });
+    for (; nowMs < 3000; nowMs += 1) manager.progress();
+    manager.stopping();
+    process.kill(process.pid, 'SIGKILL');`;
+  new Child([process.execPath, '--input-type=module', '-e', script]).endWith(t);
+  for (const slot of [1, 2, 3]) t.equal(await receiver.line(slot), 'EXTEND_TIMEOUT_USEC=300000000');
+  t.equal(await receiver.line(4), 'STOPPING=1');
+});
+
 t.test('a node keeps running if the notification socket is missing', async (t) => {
   const { node } = await startNode(t, async (directory) => ({
     NOTIFY_SOCKET: join(directory, 'missing'),

@@ -11,6 +11,7 @@ import { dirname, join } from 'node:path';
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import { BackupError } from '../../../include/backup.ts';
 import { codeOf } from '../../base/errors.ts';
+import { reportStartProgress } from '../../base/start-progress.ts';
 import { syncDirectoryNow } from '../../base/sync-directory.ts';
 import { type Body, type Listed, missingFile, reasonOf, type Target } from './target.ts';
 
@@ -56,6 +57,7 @@ export class DirectoryTarget implements Target {
         const piece = Buffer.allocUnsafe(PIECE_BYTES);
         const sizeBytes = fs.readSync(file, piece);
         if (sizeBytes === 0) return;
+        reportStartProgress();
         yield piece.subarray(0, sizeBytes);
         await nextIteration();
       }

@@ -10,6 +10,7 @@ import {
   PutObjectCommand,
 } from '@aws-sdk/client-s3';
 import { BackupError, type S3Location } from '../../../include/backup.ts';
+import { reportStartProgress } from '../../base/start-progress.ts';
 import { contentOf, MultipartUploads, PART_BYTES, type S3Object } from './s3-multipart.ts';
 import { S3Session } from './s3-session.ts';
 import type { S3Settings } from './s3-settings.ts';
@@ -68,6 +69,7 @@ export class S3Target implements Target {
       try {
         for await (const piece of content as AsyncIterable<Buffer>) {
           doneBytes += piece.length;
+          reportStartProgress();
           yield piece;
         }
         return;
@@ -102,6 +104,7 @@ export class S3Target implements Target {
         StartAfter: token === undefined && after !== '' ? prefix + after : undefined,
       });
       const page = await this.#session.call(what, (client) => client.send(list));
+      reportStartProgress();
       for (const { Key = '', Size = 0 } of page.Contents ?? []) {
         listed.push({ name: Key.slice(prefix.length), sizeBytes: Size });
       }

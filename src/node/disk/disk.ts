@@ -17,6 +17,7 @@ import { dirname } from 'node:path';
 import { callbackify } from 'node:util';
 import { codeOf } from '../../base/errors.ts';
 import { freeGradually } from '../../base/free-gradually.ts';
+import { reportStartProgress } from '../../base/start-progress.ts';
 import { syncDirectory, syncDirectoryNow } from '../../base/sync-directory.ts';
 import { isDsyncDurable } from '../../base/synced-writes.ts';
 
@@ -146,6 +147,7 @@ function readNow(file: FileId, target: Buffer, offset: number): number {
     const read = fs.readSync(file, target, filled, target.length - filled, offset + filled);
     if (read === 0) break;
     filled += read;
+    reportStartProgress();
   }
   return filled;
 }

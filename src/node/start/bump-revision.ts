@@ -14,6 +14,7 @@ import { FLUSH_BYTES } from '../../../include/kvstore.ts';
 import { EntryType, type NodeId } from '../../../include/node.ts';
 import { assert } from '../../base/assert.ts';
 import { isAlone } from '../../base/configuration.ts';
+import { reportStartProgress } from '../../base/start-progress.ts';
 import type { Store } from '../../kvstore/store.ts';
 import { decodeCommand } from '../../rpc/codecs/command.ts';
 import { configurationAsOf, createConfigurations } from '../raft/configurations.ts';
@@ -75,5 +76,6 @@ async function finishDeletions(store: Store, isNeeded: () => boolean): Promise<v
 /** A store that has found corruption skips its flushes; here that must stop the start. */
 async function flush(store: Store): Promise<void> {
   await store.flush();
+  reportStartProgress();
   if (store.isHalted()) throw store.corruption();
 }

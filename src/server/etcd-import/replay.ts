@@ -10,6 +10,7 @@ import { AlarmKind, type ByteMap, CLUSTER, FLUSH_BYTES } from '../../../include/
 import { REQUEST_BYTES_CEILING, TXN_OPS_CEILING } from '../../../include/limits.ts';
 import { type Command, ERRORS, ErrorCode, FrameType } from '../../../include/rpc.ts';
 import { Passwords } from '../../base/passwords/passwords.ts';
+import { reportStartProgress } from '../../base/start-progress.ts';
 import { corruptFileError } from '../../etcd/corruption.ts';
 import type { EtcdLog, LoggedEntry } from '../../etcd/wal/read-log.ts';
 import { locationOfMap } from '../../kvstore/snapshots/restore.ts';
@@ -88,6 +89,7 @@ export async function replay(
         type === REQUEST ? await changeOf(data, (password) => passwords.hash(password)) : undefined;
       if (change !== undefined) apply(store, entry, change, alarms);
       store.setApplied({ index, term, configuration });
+      reportStartProgress();
       while (store.deletions.step()) {
         if (store.unflushedBytes() >= FLUSH_BYTES) await store.flush();
       }
