@@ -164,6 +164,15 @@ t.test('SIGHUP reopens the log file, and the rotated file keeps earlier lines', 
   t.equal(events(await read(now))[0], 'log file reopened');
 });
 
+t.test("the unit's reload needs no program but the shell", async (t) => {
+  const unit = await readFile(new URL('../../packaging/kvorum@.service', import.meta.url), 'utf8');
+  const [, script] = /^ExecReload=\/bin\/sh -c '(.*)'$/m.exec(unit);
+  const main = new Child(['sleep', '600']).endWith(t);
+  const environment = { PATH: '/nowhere', MAINPID: String(main.process.pid) };
+  t.match(await new Child(['/bin/sh', '-c', script], { environment }).outcome(), { code: 0 });
+  t.match(await main.ended, { signal: 'SIGHUP' });
+});
+
 t.test('SIGHUP is harmless without a log file', async (t) => {
   const { node } = await startNode(t, async () => ({}));
   await node.logged('node started');
