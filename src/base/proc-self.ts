@@ -1,6 +1,6 @@
-/** Reads what Linux reports about this process. */
+/** What Linux reports about this process. */
 
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 
 /** Returns the contents of a file in /proc/self; empty if it cannot be read. */
 export function readProcSelf(name: 'cmdline' | 'environ' | 'limits' | 'maps' | 'status'): string {
@@ -8,6 +8,15 @@ export function readProcSelf(name: 'cmdline' | 'environ' | 'limits' | 'maps' | '
     return readFileSync(`/proc/self/${name}`, 'latin1');
   } catch {
     return '';
+  }
+}
+
+/** Sets the name that `top` and `pgrep` show. `process.title` would overwrite the command line. */
+export function setProcessName(name: string): void {
+  try {
+    writeFileSync('/proc/self/comm', name, { flag: 'r+' });
+  } catch {
+    // Other systems have no such file, and a sandbox may deny the write.
   }
 }
 

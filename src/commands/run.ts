@@ -5,6 +5,7 @@
 
 import { basename } from 'node:path';
 import { codeOf, messageOf } from '../base/errors.ts';
+import { setProcessName } from '../base/proc-self.ts';
 import { commandArguments, type ParsedArguments } from './line/arguments.ts';
 import { COMPLETE_COMMAND, type NamedCommand, subcommandsOf } from './line/command.ts';
 import { type CommandContext, closeClients } from './line/context.ts';
@@ -68,6 +69,8 @@ export async function runProcess(): Promise<void> {
   };
   // When invoked through a link named etcd, etcdctl or etcdutl, act as that program.
   const name = basename(process.argv0);
+  // Node.js calls itself MainThread. A script, such as npm's link, is named after its file.
+  setProcessName(name === 'node' ? basename(process.argv[1] ?? name) : name);
   const isAlias = name === 'etcd' || ETCDCTL_COMMANDS.includes(name);
   try {
     checkProcessVariables();

@@ -1,11 +1,14 @@
 /** The CLI as a real process: streams, environment, exit codes and a piped shell. */
 
+import { readFileSync, symlinkSync } from 'node:fs';
+import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { PROTOCOL_VERSION } from '../../include/rpc.ts';
 import manifest from '../../package.json' with { type: 'json' };
 import { Child } from '../child.ts';
 import { serve, startFakeNode } from '../client/fake-node.ts';
 import { COMMAND } from '../program.ts';
+import { temporaryDirectory } from '../temporary-directory.ts';
 import { until } from '../wait.ts';
 import type { Outcome } from './fake-terminal.ts';
 
@@ -122,4 +125,21 @@ t.test('the process exits with 141 when its stdout is closed', async (t) => {
   child.process.stdout!.destroy();
   child.process.stdin!.write('get a\n'.repeat(10));
   t.equal((await child.ended).code, 141);
+});
+
+const skip = process.platform !== 'linux' && 'only Linux has /proc';
+
+t.test('the process has the name of its link, and keeps its command line', { skip }, async (t) => {
+  // A link to the executable, and one to the script, as npm installs it.
+  for (const slot of [0, COMMAND.length - 1]) {
+    const link = join(temporaryDirectory(t), 'my-store');
+    symlinkSync(COMMAND[slot], link);
+    const words = [...COMMAND.with(slot, link), 'shell', `--endpoints=${node.endpoint}`];
+    const child = new Child(words, { isInteractive: true }).endWith(t);
+    child.process.stdin!.write('get a\n');
+    await child.printed('A\n');
+    const read = (name: string) => readFileSync(`/proc/${child.process.pid}/${name}`, 'utf8');
+    t.equal(read('comm'), 'my-store\n');
+    t.equal(read('cmdline'), `${words.join('\0')}\0`);
+  }
 });
