@@ -16,8 +16,9 @@ jobs:
     timeout-minutes: 90
     container:
       image: node:24-bookworm
-      # The tests create namespaces, mounts and containers.
-      options: --privileged --init
+      # The tests create namespaces, mounts and containers. They also limit memory, which the root
+      # of a private cgroup namespace cannot delegate, because it has processes.
+      options: --privileged --init --cgroupns=host
       volumes:
         # A container engine cannot keep its layers on the overlay of another.
         - /tmp

@@ -52,7 +52,11 @@ export function createMemoryCgroup(groupName: string, memoryMib: number) {
   const group = groups.find((path) =>
     Object.keys(limits).some((n) => fs.existsSync(join(path, n))),
   );
-  if (group === undefined) throw new Error('the memory controller of cgroups is not available');
+  if (group === undefined) {
+    for (const path of groups) fs.rmdirSync(path);
+    const remedy = 'run a container with --privileged --cgroupns=host';
+    throw new Error(`the memory controller of cgroups is not available: ${remedy}`);
+  }
   for (const [name, value] of Object.entries(limits)) {
     if (fs.existsSync(join(group, name))) fs.writeFileSync(join(group, name), String(value));
   }

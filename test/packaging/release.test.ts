@@ -79,6 +79,11 @@ t.test('make release adds the images, the chart, notes and checksums', needs('he
   t.equal(index.output, layouts[1]);
 });
 
+t.test("the tests' container may create groups with a memory limit", async (t) => {
+  const path = join(ROOT, '.github/workflows/all-tests.yml');
+  t.match(fs.readFileSync(path, 'utf8'), /^ +options: --privileged .*--cgroupns=host/m);
+});
+
 t.test('actionlint accepts the workflows', needs('actionlint'), async (t) => {
   const workflows = fs.globSync('.github/workflows/*', { cwd: ROOT });
   t.strictSame(await run('actionlint', workflows), { isOk: true, output: '' });

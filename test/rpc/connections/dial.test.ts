@@ -155,7 +155,7 @@ t.test('a closed port and an unknown host are reported as unreachable', async (t
   t.match(refused, { reason: CloseReason.Unreachable, error: { code: ErrorCode.Unreachable } });
   const text = `127.0.0.1:${server.port}: connection refused: is a node running there?`;
   t.match(refused, { error: { message: text } });
-  const unknown = await attempt(t, 1, 'no-such-host.invalid').outcome;
+  const unknown = await attempt(t, 1, 'no-such-host..invalid').outcome;
   t.match(unknown, { reason: CloseReason.Unreachable });
 });
 
