@@ -94,7 +94,8 @@ export type WriteOptions = CallOptions & Pick<PutOptions, 'lease' | 'ttlSeconds'
 export type UpdateOptions = WriteOptions & {
   /**
    * The exact mode of a JSON collection. The function receives the stored JSON instead of the
-   * schema's output, and its result is validated and stored as it is. Default: false.
+   * schema's output, even if the schema rejects it. Its result is validated and stored as it is.
+   * Declare options in a variable `as const`, or the function has the wrong types. Default: false.
    */
   readonly raw?: boolean;
 };

@@ -82,7 +82,8 @@ export async function applyChange<T>(
     });
   try {
     const [before, parse] = [decodeText(stored), (codec as JsonCodec<T>)[PARSE]];
-    const read = await parse(before);
+    // The raw mode validates only the result, so that it can repair a value.
+    const read: T = isRaw ? JSON.parse(before) : await parse(before);
     const attempt: JsonUpdate<T> = { source: parseSource(before), read, parse, change: watched };
     const { value, text } =
       isRaw || isReadUnchanged(attempt)

@@ -6,11 +6,13 @@
  * update is refused if that number appears elsewhere, or if two stored numbers round to it.
  */
 
+import { types } from 'node:util';
 import { decimalOf, losesDigits, numbersIn, type Source } from './json-source.ts';
 import {
   append,
   fieldOf,
   isContainer,
+  isOpaque,
   isRecord,
   type JsonRecord,
   type JsonUpdate,
@@ -32,12 +34,11 @@ export async function updateExactly<T>(
   { source, read, parse, change }: JsonUpdate<T>,
   isRaw: boolean,
 ): Promise<{ value: T; text: string }> {
-  const current: T = isRaw ? JSON.parse(source.text) : read;
   const writer: Writer = { sources: new Map(), rounded: roundedNumbers(source), isRaw };
-  recordSources(writer, current, source);
-  const value = await change(current);
-  const text = required(write(writer, value, source, false), value);
-  if (text !== source.text) await parse(text);
+  recordSources(writer, read, source);
+  const value = await change(read);
+  const text = required(write(writer, resolve(writer, value, ''), source, false), value);
+  if (isRaw || text !== source.text) await parse(text);
   return { value, text };
 }
 
@@ -57,6 +58,24 @@ function recordSources(writer: Writer, value: unknown, source: Source): void {
   }
 }
 
+/**
+ * In the raw mode, returns what JSON.stringify would write in the place of a value. A number inside
+ * a wrapper would otherwise escape the check of its digits.
+ */
+function resolve({ isRaw }: Writer, value: unknown, name: string): unknown {
+  if (!isRaw) return value;
+  const { toJSON } = Object(value);
+  const plain: unknown = typeof toJSON === 'function' ? toJSON.call(value, name) : value;
+  return types.isBoxedPrimitive(plain) ? Object(plain).valueOf() : plain;
+}
+
+/** Returns true if a resolved value is written field by field. */
+function hasFields({ isRaw }: Writer, value: unknown): value is JsonRecord {
+  if (!isRaw) return isRecord(value);
+  const isLiteral = (JSON as { isRawJSON?: (value: unknown) => boolean }).isRawJSON?.(value);
+  return typeof value === 'object' && value !== null && !isLiteral && !isOpaque(value);
+}
+
 /** Returns undefined if JSON omits the value. @param place the stored part that it replaces */
 function write(
   writer: Writer,
@@ -66,7 +85,7 @@ function write(
 ): string | undefined {
   const own = writer.sources.get(value);
   if (Array.isArray(value)) return writeItems(writer, value, own ?? place);
-  if (isRecord(value)) {
+  if (hasFields(writer, value)) {
     // A new object in a list must not take the field order of the item that had its position.
     const source = own ?? (isInList && !writer.isRaw ? undefined : place);
     return writeFields(writer, value, source, isInList);
@@ -95,7 +114,7 @@ function writeFields(
   let isSame = source?.fields !== undefined;
   for (const name of new Set([...(writer.isRaw ? [] : stored), ...Object.keys(record)])) {
     const place = source?.fields?.get(name);
-    const text = write(writer, fieldOf(record, name), place, isInList);
+    const text = write(writer, resolve(writer, fieldOf(record, name), name), place, isInList);
     if (text === undefined) continue;
     isSame &&= text === place?.text;
     parts.push(`${JSON.stringify(name)}:${text}`);
@@ -109,8 +128,10 @@ function writeItems(writer: Writer, items: readonly unknown[], source: Source | 
   for (const item of stored.filter(isScalar).reverse()) {
     append(scalars, JSON.parse(item.text), item);
   }
-  const texts = Array.from(items, (item, at) => {
-    const place = isContainer(item) ? stored[at] : scalars.get(item)?.pop();
+  const texts = Array.from(items, (given, at) => {
+    const item = resolve(writer, given, `${at}`);
+    const place =
+      Array.isArray(item) || hasFields(writer, item) ? stored[at] : scalars.get(item)?.pop();
     return write(writer, item, place, true) ?? 'null';
   });
   const isSame = texts.length === stored.length && stored.every((s, at) => s.text === texts[at]);

@@ -9,7 +9,7 @@ export type Parse<T> = (text: string) => Promise<T>;
 /** One attempt to update stored JSON. */
 export type JsonUpdate<T> = {
   readonly source: Source;
-  /** The value that `parse` has made of the source. */
+  /** What `parse` has made of the source or, in the raw mode, the stored JSON. */
   readonly read: T;
   readonly parse: Parse<T>;
   readonly change: (current: T) => Promise<T>;
@@ -87,6 +87,11 @@ export function required(text: string | undefined, value: unknown): string {
   return text;
 }
 
+/** Returns true for an object whose content JSON would silently drop. */
+export function isOpaque(value: unknown): value is { readonly [Symbol.toStringTag]: string } {
+  return value instanceof Map || value instanceof Set || value instanceof Promise;
+}
+
 function hasToJson(value: unknown): boolean {
   return typeof value === 'object' && typeof Object(value).toJSON === 'function';
 }
@@ -95,7 +100,7 @@ function rejectLossy(_name: string, value: unknown): unknown {
   if (typeof value === 'number' && !Number.isFinite(value)) {
     throw new Error(`JSON cannot represent ${value}`);
   }
-  if (value instanceof Map || value instanceof Set || value instanceof Promise) {
+  if (isOpaque(value)) {
     throw new Error(`JSON cannot represent a ${value[Symbol.toStringTag]}`);
   }
   return value;

@@ -38,8 +38,51 @@ t.test('raw passes the stored JSON once, and stores the result', async (t) => {
     invalid,
   );
   await t.rejects(
-    updated('[{}]', () => [], schema, RAW),
+    updated('[{}]', (old) => old, schema, RAW),
     invalid,
+  );
+  t.equal(
+    await updated('[{"x":1}]', ([old]) => [{ ...old, ms: 1 }], schema, RAW),
+    '[{"x":1,"ms":1}]',
+    'a repair',
+  );
+  await t.rejects(
+    updated('[{}]', () => [], schema),
+    invalid,
+    'only with raw',
+  );
+});
+
+t.test('raw sees a rounded number through every wrapper', async (t) => {
+  const n = '9007199254740993';
+  const run = (text, change) => updated(text, change, undefined, RAW);
+  const wrappers = [
+    (old) => ({ toJSON: () => old }),
+    (old) => ({ toJSON: () => ({ ...old }) }),
+    (old) => Object.assign([], { toJSON: () => old }),
+    (old) => Object.assign(new Error(), old),
+    (old) => ({ ...old, [Symbol.toStringTag]: 'Account' }),
+    (old) => ({ n: Object(old.n) }),
+    (old) => ({ n: { toJSON: (name) => old[name] } }),
+  ];
+  for (const wrap of wrappers) {
+    t.equal(await run(`{"n":${n}}`, wrap), `{"n":${n}}`);
+    t.equal(await run(`[{"n":${n}}]`, ([old]) => [wrap(old), 1]), `[{"n":${n}},1]`);
+    await t.rejects(
+      run(`{"m":${n}}`, ({ m }) => wrap({ n: m })),
+      /has moved/,
+    );
+  }
+  t.equal(await run(`[1,${n}]`, (old) => [Object(old[1])]), `[${n}]`);
+  await t.rejects(
+    run(`[${n}]`, (old) => Float64Array.from(old)),
+    /has moved/,
+  );
+  const others = [new Date(0), Buffer.from('a'), Object('s'), /x/, null, JSON.rawJSON(n), () => {}];
+  t.equal(await run('[]', () => others), JSON.stringify(others));
+  await t.rejects(
+    run('[]', () => [{ toJSON: () => new Map() }]),
+    /cannot represent a Map/,
   );
 });
 
