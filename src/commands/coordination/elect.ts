@@ -8,6 +8,7 @@ import { type Command, defineCommand } from '../line/command.ts';
 import { type CommandContext, type Invocation, openInvocation } from '../line/context.ts';
 import { CommandError, ExitCode, rejectArguments } from '../line/errors.ts';
 import { whenAborted, withInterruptCleanup } from '../line/interrupts.ts';
+import { checkingLeader } from '../line/leader-check.ts';
 import { cancelled, readHeld } from './lock.ts';
 
 const DETAILS = `\
@@ -47,7 +48,9 @@ export const command: Command = defineCommand({
     const election = createElection(invocation.client, textToBytes(name));
     await withInterruptCleanup(context, (signal) =>
       value === undefined
-        ? printLeaders(context, invocation, election, signal)
+        ? checkingLeader(context, invocation.client, () =>
+            printLeaders(context, invocation, election, signal),
+          )
         : lead(context, invocation, election, value, signal),
     );
   },

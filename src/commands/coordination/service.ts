@@ -19,6 +19,7 @@ import { type CommandContext, type Invocation, openInvocation } from '../line/co
 import { CommandError, ExitCode, rejectArguments } from '../line/errors.ts';
 import { countFlag, durationFlag, ownFlag, readPort, TAKES } from '../line/flag-values.ts';
 import { untilInterrupted, whileJobRuns, withInterruptCleanup } from '../line/interrupts.ts';
+import { checkingLeader } from '../line/leader-check.ts';
 import { type Flags, unsupportedFormat } from '../line/settings.ts';
 import { explainHangup } from '../line/signals.ts';
 import { warnOfNoMatch } from '../line/unknown-names.ts';
@@ -236,7 +237,9 @@ const watchCommand = defineCommand({
     const invocation = await openInvocation(context, argv, undefined, 'history');
     const command = argumentsAfterDashes(argv) ?? [];
     await untilInterrupted(context, (signal) =>
-      follow(context, invocation, { name, tags: argv.tag, command }, signal),
+      checkingLeader(context, invocation.client, () =>
+        follow(context, invocation, { name, tags: argv.tag, command }, signal),
+      ),
     );
   },
 });

@@ -57,7 +57,7 @@ const JSON_FORMS: Forms<Json | undefined> = {
   range: (reply) => withHeader(reply, rangeJson(reply)),
   delete: (reply) => withHeader(reply, deleteJson(reply)),
   txn: (reply) => withHeader(reply, txnJson(reply)),
-  watch: ({ revision, events }) => watchJson(revision, events, 0),
+  watch: ({ revision, events }) => watchJson(revision, events),
   watchCancelled: (compactRevision) => watchJson(0, [], compactRevision),
   observed: (pair) => ({ header: { revision: pair.modRevision }, kvs: [pairJson(pair)] }),
   history: ({ revision, kind, kv, timeMs }) => ({
@@ -232,7 +232,12 @@ function resultJson({ kind, result }: TxnOpResult): Json {
 }
 
 /** A watch can move between nodes, so its header has only the revision. */
-function watchJson(revision: number, events: readonly WatchEvent[], compactRevision: number): Json {
+/** @param compactRevision set for a cancellation; 0 if no compaction caused it */
+function watchJson(
+  revision: number,
+  events: readonly WatchEvent[],
+  compactRevision?: number,
+): Json {
   return {
     Header: nonZero({ revision }),
     Events: events.map(({ kind, kv, prevKv }) => ({
@@ -240,8 +245,8 @@ function watchJson(revision: number, events: readonly WatchEvent[], compactRevis
       kv: pairJson(kv),
       prev_kv: prevKv && pairJson(prevKv),
     })),
-    CompactRevision: compactRevision,
-    Canceled: compactRevision > 0,
+    CompactRevision: compactRevision ?? 0,
+    Canceled: compactRevision !== undefined,
     Created: false,
   };
 }

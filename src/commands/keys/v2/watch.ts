@@ -3,6 +3,7 @@
 import { runForEvent } from '../../line/child-command.ts';
 import type { CommandContext } from '../../line/context.ts';
 import { untilInterrupted } from '../../line/interrupts.ts';
+import { checkingLeader } from '../../line/leader-check.ts';
 import { printLine } from '../../printers/printer.ts';
 import { numberOf, readKey, type V2Invocation } from './requests.ts';
 import { eventOf, printResult, type V2Result, v2Error } from './responses.ts';
@@ -10,7 +11,7 @@ import { eventOf, printResult, type V2Result, v2Error } from './responses.ts';
 /** Prints the next change of a key or, with --forever, every change. @throws CommandError */
 export async function watchKey(line: V2Invocation, context: CommandContext): Promise<void> {
   const { terminal, argv, format } = line;
-  await untilInterrupted(context, async (signal) => {
+  await whileWatching(line, context, async (signal) => {
     for await (const result of follow(line, signal)) {
       if (result.node.isDirectory) continue;
       if (argv.recursive === true)
@@ -27,7 +28,7 @@ export async function runForChanges(line: V2Invocation, context: CommandContext)
   const { terminal, args } = line;
   const [, ...words] = args;
   if (words.length === 0) throw v2Error('key and command to exec required');
-  await untilInterrupted(context, async (signal) => {
+  await whileWatching(line, context, async (signal) => {
     for await (const { action, node } of follow(line, signal)) {
       if (node.isDirectory) {
         terminal.writeError(`Ignored dir ${node.key} change\n`);
@@ -43,6 +44,14 @@ export async function runForChanges(line: V2Invocation, context: CommandContext)
       if (failure !== undefined) terminal.writeError(`${words[0]}: ${failure.text}\n`);
     }
   });
+}
+
+function whileWatching(
+  { client }: V2Invocation,
+  context: CommandContext,
+  run: (signal: AbortSignal) => Promise<void>,
+): Promise<void> {
+  return checkingLeader(context, client, () => untilInterrupted(context, run));
 }
 
 /** Yields a key's events in order, each with the index from its response. */

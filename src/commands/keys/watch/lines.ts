@@ -10,6 +10,7 @@ import { messageOf } from '../../../base/errors.ts';
 import type { CommandContext, Invocation } from '../../line/context.ts';
 import { CommandError, ExitCode } from '../../line/errors.ts';
 import { tokenizeEtcdctlLine } from '../../line/etcdctl-tokenizer.ts';
+import type { LeaderLoss } from '../../line/leader-check.ts';
 import { parseInnerCommand } from '../../line/parser.ts';
 import { readWatch, WATCH_LINE_FLAGS, type WatchSpec } from './arguments.ts';
 import { printWatch } from './print.ts';
@@ -25,6 +26,7 @@ export async function watchLines(
   context: CommandContext,
   invocation: Invocation,
   signal: AbortSignal,
+  leaderLoss: LeaderLoss,
 ): Promise<void> {
   const { terminal } = context;
   const watchers: Watcher[] = [];
@@ -32,7 +34,7 @@ export async function watchLines(
   const startWatch = async ({ key, options, command }: WatchSpec): Promise<void> => {
     const watcher = invocation.client.watch(key, { ...options, progressNotify: true });
     watchers.push(watcher);
-    const printed = printWatch(context, invocation, watcher, command);
+    const printed = printWatch(context, invocation, watcher, command, leaderLoss());
     printed.catch((error: unknown) => failed.abort(error));
     await watcher.created.catch(() => {}); // printWatch gets the same error
   };

@@ -3,6 +3,7 @@
 import { WatchError, type Watcher } from '../../../../include/client.ts';
 import { ERRORS, ErrorCode } from '../../../../include/errors.ts';
 import type { WatchEvent } from '../../../../include/kvstore.ts';
+import { onAbort } from '../../../base/abort.ts';
 import { runForEvent } from '../../line/child-command.ts';
 import type { CommandContext, Invocation } from '../../line/context.ts';
 import { ExitCode, ReportedFailure } from '../../line/errors.ts';
@@ -16,6 +17,7 @@ export type WatchEnding = 'closed' | 'cancelled';
  * Prints a watch's responses until it ends.
  *
  * @param command run for each event; empty for none
+ * @param leaderLost cancels the watch of `kvorum etcdctl`
  * @throws ReportedFailure if the command fails
  */
 export async function printWatch(
@@ -23,8 +25,19 @@ export async function printWatch(
   { printer, style, settings, isEtcdctl }: Invocation,
   watcher: Watcher,
   command: readonly string[],
+  leaderLost: AbortSignal,
 ): Promise<WatchEnding> {
   const { terminal } = context;
+  const printCancellation = (code: ErrorCode, compactRevision: number): void => {
+    printer.watchCancelled(compactRevision);
+    terminal.writeError(`watch was canceled (${ERRORS.get(code)?.text})\n`);
+  };
+  const isLeaderMissed = (): boolean => isEtcdctl && leaderLost.aborted;
+  const closeIfMissed = (): void => {
+    if (isLeaderMissed()) void watcher.close();
+  };
+  closeIfMissed();
+  const stopListening = onAbort(leaderLost, closeIfMissed);
   try {
     for await (const response of watcher) {
       const isJson = settings.format === 'json' && !isEtcdctl;
@@ -35,13 +48,16 @@ export async function printWatch(
       if (command.length === 0) continue;
       for (const event of response.events) await runCommand(context, command, event);
     }
-    return 'closed';
+    if (!isLeaderMissed()) return 'closed';
+    printCancellation(ErrorCode.NoLeader, 0);
+    return 'cancelled';
   } catch (error) {
     if (!(error instanceof WatchError)) throw error;
-    printer.watchCancelled(error.compactRevision);
-    terminal.writeError(`watch was canceled (${ERRORS.get(ErrorCode.Compacted)?.text})\n`);
+    printCancellation(ErrorCode.Compacted, error.compactRevision);
     if (error.cause instanceof Error) terminal.writeError(`${error.cause.message}\n`);
     return 'cancelled';
+  } finally {
+    stopListening();
   }
 }
 
