@@ -186,6 +186,7 @@ function createLifetime(
     clock: router.clock,
     random,
     restoredSignal: () => router.history,
+    lostClusterId: () => (router.isConnected ? 0n : router.clusterId),
     closing: closing.signal,
     closed: closed.signal,
     cleanUps: new Set(),

@@ -49,8 +49,13 @@ for (const event of ['restore', 'force', "restore from etcd's format"]) {
     ending.push(start('lock l --ttl=3600'));
     await until(async () => (await client.range('l/', { prefix: true })).count === 2);
     await until(async () => (await client.get('in')) && other.client.get('out'));
+    const top = startCommand(['top'], environment, { isTTY: true, rows: 24, columns: 200 });
+    const [shell, health] = ['shell', 'cluster-health --forever'].map(start);
+    shell.input.write('put typed 1\n');
+    await Promise.all([top.printed('| leader |'), shell.printed('OK'), health.printed('next')]);
 
     await cluster.stop(0);
+    await top.printed('unreachable');
     if (event !== 'force') {
       const data = join(directory, 'node-0');
       const place = `--id=0 --conf=${directory}/nodes.conf --data-dir=${data}`;
@@ -59,6 +64,13 @@ for (const event of ['restore', 'force', "restore from etcd's format"]) {
     }
     await cluster.start(0, event === 'force' ? ['--force-new-cluster', ...BUMP.split(' ')] : []);
 
+    await top.printed('| leader |');
+    shell.input.end('put typed 2\nget typed\n');
+    const err = event === 'force' ? /^$/ : /^Warning: the cluster was restored.*\n$/;
+    t.match(await shell.ended, { exitCode: 0, out: 'OK\nOK\ntyped\n2\n', err });
+    if (event !== 'force')
+      await Promise.all([top.printed('restored'), health.complained('restored')]);
+    await health.printed('cluster is healthy');
     for (const { ended } of mirrors) {
       t.match(await ended, { exitCode: 1, err: /restored.*\n.*delete the mirrored keys/ });
     }
@@ -71,7 +83,7 @@ for (const event of ['restore', 'force', "restore from etcd's format"]) {
       for (const [at, text] of ['keepalived', 'later', '\nb\n'].entries())
         await following[at]!.printed(text);
     }
-    for (const command of [service, ...following]) {
+    for (const command of [service, top, health, ...following]) {
       command.interrupt();
       await command.ended;
     }

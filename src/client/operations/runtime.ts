@@ -16,6 +16,8 @@ export type Runtime = {
   readonly random: Random;
   /** Returns a signal that aborts with ClusterRestored when the current history ends. */
   readonly restoredSignal: () => AbortSignal;
+  /** Returns the ID of the client's cluster while it is connected to no member of it, or else 0. */
+  readonly lostClusterId: () => bigint;
   /** Aborts when `close` is called. No clean-up starts after that. */
   readonly closing: AbortSignal;
   /** Aborts when the connections are closed. */
@@ -36,6 +38,7 @@ export function runtimeOf(client: object): Runtime {
     clock: createSystemClock(),
     random: createRandom(generateSeed()),
     restoredSignal: () => never,
+    lostClusterId: () => 0n,
     closing: never,
     closed: never,
     cleanUps: new Set(),

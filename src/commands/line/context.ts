@@ -6,6 +6,7 @@
 import { existsSync } from 'node:fs';
 import type { ClientEvent, ClientOptions, OperatorClient } from '../../../include/client.ts';
 import { connect } from '../../client/connect.ts';
+import { runtimeOf } from '../../client/operations/runtime.ts';
 import { formatEndpoint } from '../../client/routing/endpoint.ts';
 import { usesTls } from '../../client/routing/transport.ts';
 import type { FileSettings } from '../../tls/server-side.ts';
@@ -79,6 +80,9 @@ export async function openInvocation(
   const mayFallBack = target !== 'node' && given.hasDefaultEndpoints;
   const endpoints = mayFallBack ? await chooseDefaultEndpoints(given) : given.endpoints;
   const settings = await completeLogin(context, { ...given, endpoints });
+  // Only a line of a shell finds a client that an earlier command has used.
+  const warning = await followNewCluster(context, settings, target === 'history');
+  if (warning !== '') context.terminal.writeError(warning);
   return {
     settings,
     client: openClient(context, settings, settings.endpoints, target === 'history'),
@@ -134,6 +138,30 @@ export function openClient(
   );
   context.clients.set(name, client);
   return client;
+}
+
+/**
+ * Closes all clients if the one for these settings has lost its cluster, and its endpoints now lead
+ * to another. A client keeps to one cluster ID, and a restore changes that. Call it only while no
+ * client is in use.
+ *
+ * @returns a warning, or empty if the clients stay open
+ */
+export async function followNewCluster(
+  context: CommandContext,
+  settings: Settings,
+  followsRestores: boolean = false,
+): Promise<string> {
+  const { endpoints, dialTimeoutMs: timeoutMs } = settings;
+  const client = openClient(context, settings, endpoints, followsRestores);
+  const lostId = runtimeOf(client).lostClusterId();
+  if (lostId === 0n) return '';
+  const probe = openClient({ ...context, clients: new Map() }, settings, endpoints);
+  const { clusterId } = await probe.status({ timeoutMs }).catch(() => ({ clusterId: lostId }));
+  await probe.close();
+  if (clusterId === lostId) return '';
+  await closeClients(context);
+  return `Warning: the cluster was restored or replaced; its ID is now ${clusterId.toString(16)}\n`;
 }
 
 /** Returns the client's credentials. A token takes precedence over user and password. */

@@ -3,7 +3,13 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { memberIdOf } from '../../gateway/calls/member-id.ts';
 import { type Command, defineCommand } from '../line/command.ts';
-import { type CommandContext, type Invocation, openInvocation } from '../line/context.ts';
+import {
+  type CommandContext,
+  followNewCluster,
+  type Invocation,
+  openClient,
+  openInvocation,
+} from '../line/context.ts';
 import { ReportedFailure } from '../line/errors.ts';
 import { untilInterrupted } from '../line/interrupts.ts';
 import { clientUrlsOf, surveyMembers } from '../line/survey.ts';
@@ -32,15 +38,19 @@ export const command: Command = defineCommand({
   examples: ['kvorum cluster-health'],
   run: async (argv, context) => {
     const invocation = await openInvocation(context, argv, undefined);
-    const { write, flush } = context.terminal;
+    const { settings } = invocation;
+    const { write, writeError, flush } = context.terminal;
     await untilInterrupted(context, async (signal) => {
       for (;;) {
-        const isHealthy = await printHealth(context, invocation);
+        const client = openClient(context, settings, settings.endpoints);
+        const isHealthy = await printHealth(context, { ...invocation, client });
         if (argv.forever !== true && isHealthy) return;
         if (argv.forever !== true) throw new ReportedFailure(EXIT_UNHEALTHY);
         write('\nnext check after 10 second...\n\n');
         flush();
         await pause(REPEAT_MS, undefined, { signal }).catch(() => signal.throwIfAborted());
+        const warning = await followNewCluster(context, settings);
+        if (warning !== '') writeError(warning);
       }
     });
   },

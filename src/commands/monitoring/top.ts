@@ -11,10 +11,16 @@ import { ClusterMonitor } from '../../client/operations/cluster-monitor.ts';
 import { clientsRequest } from '../../client/requests/client-requests.ts';
 import { rejectPositionals } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
-import { type CommandContext, openInvocation } from '../line/context.ts';
+import {
+  type CommandContext,
+  followNewCluster,
+  openClient,
+  openInvocation,
+} from '../line/context.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 import { durationFlag, TAKES } from '../line/flag-values.ts';
 import { whenAborted, withInterruptCleanup } from '../line/interrupts.ts';
+import type { Settings } from '../line/settings.ts';
 import { drawLoad } from '../printers/client-printer.ts';
 import { drawTop } from '../printers/top-table.ts';
 import { Screen } from '../terminal/screen.ts';
@@ -51,11 +57,12 @@ export const command: Command = defineCommand({
       const what = `--interval ${intervalMs} ms: must be at least ${INTERVAL_MS_MIN}ms`;
       throw new CommandError(ExitCode.Error, what);
     }
-    const { client } = await openInvocation(context, argv, undefined);
+    const { settings } = await openInvocation(context, argv, undefined);
     const isTty = isTtyStream(context.terminal.output);
-    const poll = createPoll(client, argv.depth, argv.load ?? isTty);
-    if (isTty) await showContinuously(context, poll, intervalMs);
-    else await printOnce(context, poll, intervalMs);
+    const openPoll = (): Poll =>
+      createPoll(openClient(context, settings, settings.endpoints), argv.depth, argv.load ?? isTty);
+    if (isTty) await showContinuously(context, settings, openPoll, intervalMs);
+    else await printOnce(context, openPoll(), intervalMs);
   },
 });
 
@@ -81,17 +88,22 @@ function createPoll(client: OperatorClient, depth: number, showsLoad: boolean): 
 /** Redraws the tables until Ctrl-C, which counts as a normal exit. */
 async function showContinuously(
   context: CommandContext,
-  poll: Poll,
+  settings: Settings,
+  openPoll: () => Poll,
   intervalMs: number,
 ): Promise<void> {
+  let poll = openPoll();
+  let notice = '';
   const screen = new Screen(context.terminal);
   try {
     await withInterruptCleanup(context, async (signal) => {
       while (!signal.aborted) {
+        const warning = await followNewCluster(context, settings);
+        if (warning !== '') [poll, notice] = [openPoll(), warning];
         const draw = await Promise.race([poll(), whenAborted(signal)]);
         if (draw === undefined) return;
         // The hint precedes the load, which a short terminal cuts off.
-        screen.show((columns) => draw(columns).join('Press Ctrl-C to quit\n'));
+        screen.show((columns) => draw(columns).join(`${notice}Press Ctrl-C to quit\n`));
         await pause(intervalMs, undefined, { signal }).catch(() => {});
       }
     });

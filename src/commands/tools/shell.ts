@@ -13,7 +13,7 @@ import { Writable } from 'node:stream';
 import type { Client } from '../../../include/client.ts';
 import { rejectPositionals } from '../line/arguments.ts';
 import { type Command, type CommandTable, defineCommand } from '../line/command.ts';
-import { type CommandContext, openInvocation } from '../line/context.ts';
+import { type CommandContext, openClient, openInvocation } from '../line/context.ts';
 import { CommandError, ExitCode, ReportedFailure, rejectArguments } from '../line/errors.ts';
 import { createInterrupts, untilInterrupted } from '../line/interrupts.ts';
 import { checkLine } from '../line/process-input.ts';
@@ -44,11 +44,13 @@ export const command: Command = defineCommand({
     rejectPositionals(argv);
     const input = context.terminal.input;
     if (input === undefined) return rejectArguments('shell cannot run inside kvorum shell');
-    const { client, settings } = await openInvocation(context, argv, undefined);
+    const { settings } = await openInvocation(context, argv, undefined);
     const lines = { ...context, terminal: lineTerminal(context.terminal, argv, settings.login) };
     const commands = await loadTable();
     const exitCode = isTtyStream(input)
-      ? await runInteractive(lines, commands, input, client)
+      ? await runInteractive(lines, commands, input, () =>
+          openClient(context, settings, settings.endpoints),
+        )
       : await runLines(lines, commands);
     if (exitCode !== ExitCode.Success) throw new ReportedFailure(exitCode);
   },
@@ -72,7 +74,7 @@ async function runInteractive(
   context: CommandContext,
   commands: CommandTable,
   input: Readable,
-  client: Client,
+  currentClient: () => Client,
 ): Promise<ExitCode> {
   const { terminal } = context;
   const path = historyPath(terminal.environment);
@@ -86,7 +88,7 @@ async function runInteractive(
     historySize: HISTORY_LINES_MAX,
     removeHistoryDuplicates: true,
     completer: (line: string, callback: (failure: null, found: Completion) => void) => {
-      void completeLine(line, client, shellCommands(commands)).then((found) =>
+      void completeLine(line, currentClient(), shellCommands(commands)).then((found) =>
         callback(null, found),
       );
     },
