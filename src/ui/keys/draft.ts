@@ -10,23 +10,26 @@ export class Draft {
   /** The text in the editor, with LF line endings. */
   readonly text: Signal<string>;
   readonly syntax: Signal<Syntax>;
-  readonly isChanged: ReadonlySignal<boolean> = computed(() => this.text.value !== this.#initial);
-  readonly diff = computed(() => diffTexts(this.#initial, this.text.value));
+  readonly isChanged: ReadonlySignal<boolean> = computed(
+    () => this.text.value !== this.#initial.value,
+  );
+  readonly diff = computed(() => diffTexts(this.#initial.value, this.text.value));
   readonly problem: ReadonlySignal<SyntaxProblem | undefined> = computed(() =>
     checkSyntax(this.syntax.value, this.text.value),
   );
-  readonly #stored: string;
-  readonly #initial: string;
+  /** The text in the store. A save changes it, and leaves the text in the editor alone. */
+  readonly stored: Signal<string>;
+  readonly #initial = computed(() => normalizeLineEndings(this.stored.value));
 
-  constructor(key: string, stored: string) {
-    this.#stored = stored;
-    this.#initial = normalizeLineEndings(stored);
-    this.text = signal(this.#initial);
-    this.syntax = signal(detectSyntax(key, this.#initial));
+  /** @param typed the text in the editor, if it differs from the start */
+  constructor(key: string, stored: string, typed?: string) {
+    this.stored = signal(stored);
+    this.text = signal(typed ?? this.#initial.value);
+    this.syntax = signal(detectSyntax(key, this.#initial.value));
   }
 
   /** Returns the value to save. */
   bytes(): Uint8Array {
-    return fromText(restoreLineEndings(this.#stored, this.text.value));
+    return fromText(restoreLineEndings(this.stored.value, this.text.value));
   }
 }

@@ -18,6 +18,10 @@ export class KeyModel {
   readonly history = signal<readonly Change[] | undefined>(undefined);
   /** The last error; empty if none. */
   readonly errorMessage = signal('');
+  /** Counts the values that have replaced the editor's text. A save does not replace it. */
+  readonly replacedCount = signal(0);
+  /** The saves in flight. */
+  readonly savingCount = signal(0);
   readonly #key: string;
   /** The unsaved edit, if there is one. */
   #draft: Draft | undefined;
@@ -53,14 +57,13 @@ export class KeyModel {
   /** Saves the unsaved edit over the newest revision. */
   async overwrite(): Promise<boolean> {
     if (this.#draft === undefined) return false;
-    return this.#write(this.newest.value?.mod_revision ?? '0', this.#draft.bytes());
+    return this.#save(this.newest.value?.mod_revision ?? '0', this.#draft.bytes());
   }
 
   /** Shows the key's current pair. */
   catchUp(): void {
-    this.#draft = undefined;
     this.errorMessage.value = '';
-    this.shown.value = this.newest.value;
+    this.#replace(this.newest.value);
   }
 
   /** Loads the key's history. */
@@ -71,12 +74,14 @@ export class KeyModel {
   /** Writes a value if the key still has the displayed revision. */
   save(value: Uint8Array): Promise<boolean> {
     const revision = this.newest.value === undefined ? '0' : this.shown.value?.mod_revision;
-    return this.#write(revision ?? '0', value);
+    return this.#save(revision ?? '0', value);
   }
 
   /** Restores an earlier value, regardless of which revision is displayed. */
   restore(pair: Pair): Promise<boolean> {
-    return this.#write(this.newest.value?.mod_revision ?? '0', valueBytes(pair));
+    return this.#attempt(async () => {
+      this.#replace(await this.#put(this.newest.value?.mod_revision ?? '0', valueBytes(pair)));
+    });
   }
 
   /** Deletes the key if it still has the displayed revision. */
@@ -89,22 +94,41 @@ export class KeyModel {
     });
   }
 
-  #write(revision: string, value: Uint8Array): Promise<boolean> {
-    return this.#attempt(async () => {
-      // An existing key stays attached to its lease. `ignore_lease` is an error for a missing key.
-      const put = { key: this.#key, value: toBase64(value), ignore_lease: revision !== '0' };
-      await write(this.#key, revision, { request_put: put });
-      this.#draft = undefined;
-      // The watch may already have delivered this write.
-      const { kvs = [] } = await this.#read();
-      [this.shown.value, this.newest.value] = [kvs[0], kvs[0]];
+  /** Saves the editor's text. The user may go on typing meanwhile. */
+  async #save(revision: string, value: Uint8Array): Promise<boolean> {
+    this.savingCount.value += 1;
+    const isDone = await this.#attempt(async () => {
+      const pair = await this.#put(revision, value);
+      // Any other value is a later write of another client, which the view reports as such.
+      if (pair !== undefined && (pair.value ?? '') === toBase64(value)) this.shown.value = pair;
     });
+    this.savingCount.value -= 1;
+    return isDone;
+  }
+
+  /** Writes a value, and returns the newest pair. */
+  async #put(revision: string, value: Uint8Array): Promise<Pair | undefined> {
+    // An existing key stays attached to its lease. `ignore_lease` is an error for a missing key.
+    const put = { key: this.#key, value: toBase64(value), ignore_lease: revision !== '0' };
+    await write(this.#key, revision, { request_put: put });
+    // The watch may already have delivered this write.
+    const { kvs = [] } = await this.#read();
+    this.newest.value = kvs[0];
+    return kvs[0];
+  }
+
+  /** Shows a pair, and drops the unsaved edit. */
+  #replace(pair: Pair | undefined): void {
+    this.#draft = undefined;
+    this.shown.value = pair;
+    this.replacedCount.value += 1;
   }
 
   #update(pair: Pair | undefined): void {
     if (pair?.mod_revision === this.newest.value?.mod_revision) return;
     this.newest.value = pair;
-    if (pair !== undefined && this.#draft === undefined) this.shown.value = pair;
+    const isEditing = this.#draft !== undefined || this.savingCount.value > 0;
+    if (pair !== undefined && !isEditing) this.#replace(pair);
     if (this.history.value !== undefined) void this.loadHistory();
   }
 

@@ -20,6 +20,9 @@ type KeyViewProps = {
   readonly onChanged: () => void;
 };
 
+/** Text that was typed while its key was being created. That key's view takes it over. */
+let typedAhead: { readonly name: string; readonly text: string } | undefined;
+
 export function KeyView({ path, onChanged }: KeyViewProps) {
   const model = useMemo(() => new KeyModel(path), []);
   const heading = useRef<HTMLHeadingElement>(null);
@@ -30,9 +33,10 @@ export function KeyView({ path, onChanged }: KeyViewProps) {
     return () => leaving.abort();
   }, []);
   const shown = model.shown.value;
-  const bytes = useMemo(() => shown && valueBytes(shown), [shown]);
   const newest = model.newest.value;
   const history = model.history.value;
+  // During a save, the newest pair may be that very write.
+  const isStale = newest !== shown && model.savingCount.value === 0;
   const isUnknown = shown === undefined && history?.length === 0;
   const notifyIfDone = async (step: Promise<boolean>): Promise<void> => {
     if (await step) onChanged();
@@ -47,7 +51,7 @@ export function KeyView({ path, onChanged }: KeyViewProps) {
       {newest === undefined && (shown ?? history) !== undefined && (
         <p role="status">This key {isUnknown ? 'does not exist' : 'has been deleted'}.</p>
       )}
-      {newest !== undefined && shown !== undefined && newest !== shown && (
+      {newest !== undefined && shown !== undefined && isStale && (
         <StaleWarning
           shown={shown}
           newest={newest}
@@ -55,16 +59,7 @@ export function KeyView({ path, onChanged }: KeyViewProps) {
           onOverwrite={() => void notifyIfDone(model.overwrite())}
         />
       )}
-      {shown !== undefined && bytes !== undefined && (
-        <Value
-          key={shown.mod_revision}
-          name={showKey(path)}
-          bytes={bytes}
-          action={newest === undefined ? 'Recreate' : 'Save'}
-          onSave={(value) => void notifyIfDone(model.save(value))}
-          onEdit={(draft) => model.edit(draft)}
-        />
-      )}
+      <ShownValue model={model} name={showKey(path)} onSaving={notifyIfDone} />
       <p class="row">
         {history === undefined && (
           <button type="button" onClick={() => void model.loadHistory()}>
@@ -88,6 +83,35 @@ export function KeyView({ path, onChanged }: KeyViewProps) {
         />
       )}
     </article>
+  );
+}
+
+type ShownValueProps = {
+  readonly model: KeyModel;
+  readonly name: string;
+  readonly onSaving: (step: Promise<boolean>) => void;
+};
+
+/** Renders the displayed pair's value. Its editor outlasts a save. */
+function ShownValue({ model, name, onSaving }: ShownValueProps) {
+  const typed = useRef(typedAhead?.name === name ? typedAhead.text : undefined).current;
+  useEffect(() => {
+    typedAhead = undefined;
+  }, []);
+  const shown = model.shown.value;
+  const bytes = useMemo(() => shown && valueBytes(shown), [shown]);
+  const replacedCount = model.replacedCount.value;
+  if (bytes === undefined) return null;
+  return (
+    <Value
+      key={replacedCount}
+      name={name}
+      bytes={bytes}
+      typed={replacedCount === 0 ? typed : undefined}
+      action={model.newest.value === undefined ? 'Recreate' : 'Save'}
+      onSave={(value) => onSaving(model.save(value))}
+      onEdit={(draft) => model.edit(draft)}
+    />
   );
 }
 
@@ -154,10 +178,12 @@ export function NewKey({ prefix, onDone }: NewKeyProps) {
         name=""
         bytes={NOTHING}
         action="Create"
-        onSave={async (value) => {
+        onSave={async (value, { text }) => {
+          const sent = text.value;
           const path = readKey(name.value);
           try {
             await create(path, value);
+            if (text.value !== sent) typedAhead = { name: showKey(path), text: text.value };
             hasUnsavedEdits.value = false;
             onDone(path);
           } catch (cause) {

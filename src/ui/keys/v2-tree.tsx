@@ -1,11 +1,12 @@
 /** The files and directories of etcd's v2 API, shown if the node serves v2 and has any. */
 
 import { useSignal } from '@preact/signals';
-import { useEffect } from 'preact/hooks';
+import { useEffect, useMemo } from 'preact/hooks';
 import { fromText, getJson, sendDelete, sendPut } from '../api-client.ts';
 import { ConfirmButton } from '../confirm-button.tsx';
 import { ErrorAlert } from '../error-alert.tsx';
 import { escapeHidden, showName } from '../key-text.ts';
+import { hasUnsavedEdits } from '../navigation.ts';
 import { useAction } from '../use-action.ts';
 import { Value } from './value.tsx';
 
@@ -82,16 +83,26 @@ function Item({ node: { key = '', dir }, path, onOpen }: V2TreeProps & { node: V
 export function V2File({ path }: { path: string }) {
   const node = useSignal<V2Node | undefined>(undefined);
   const { attempt, errorMessage } = useAction(async () => {});
+  const loadedCount = useSignal(0);
   const load = async (): Promise<void> => {
-    node.value = await readNode(path).catch(() => undefined);
+    const found = await readNode(path).catch(() => undefined);
+    if (node.value !== undefined && hasUnsavedEdits.value) return;
+    node.value = found;
+    loadedCount.value += 1;
   };
   useEffect(() => void load(), []);
   const { value = '', ttl, modifiedIndex, createdIndex } = node.value ?? {};
   const url = `${urlOf(path)}?prevIndex=${modifiedIndex}`;
-  const save = (bytes: Uint8Array): Promise<void> => {
+  const stored = useMemo(() => fromText(value), [value]);
+  const save = async (bytes: Uint8Array): Promise<void> => {
     const form = { value: new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytes) };
     // Resend the TTL, or the file would never expire.
-    return sendPut(url, ttl === undefined ? form : { ...form, ttl: String(ttl) });
+    await sendPut(url, ttl === undefined ? form : { ...form, ttl: String(ttl) });
+    node.value = await readNode(path);
+  };
+  const remove = async (): Promise<void> => {
+    await sendDelete(url);
+    node.value = undefined;
   };
   return (
     <article>
@@ -112,12 +123,11 @@ export function V2File({ path }: { path: string }) {
             </>
           ) : (
             <Value
-              key={modifiedIndex}
+              key={loadedCount.value}
               name={path}
-              bytes={fromText(value)}
+              bytes={stored}
               action="Save"
-              // A rejected save does not reload the value, which would discard the edit.
-              onSave={(bytes) => void attempt(() => save(bytes).then(load))}
+              onSave={(bytes) => void attempt(() => save(bytes))}
             />
           )}
           <p class="row">
@@ -125,7 +135,7 @@ export function V2File({ path }: { path: string }) {
               isDestructive
               label="Delete"
               effect="v2 keys have no history, so this cannot be undone."
-              onConfirm={() => void attempt(() => sendDelete(url).finally(load))}
+              onConfirm={() => void attempt(() => remove().finally(load))}
             />
           </p>
         </>

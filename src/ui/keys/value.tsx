@@ -18,20 +18,25 @@ const SHOWN_MAX = 65_536;
 type ValueProps = {
   /** The key's name, whose extension suggests a syntax. */
   readonly name: string;
-  /** Must not change. A different value needs a new component instance. */
+  /** The stored value. If it changes, the editor keeps its text; only a new instance drops that. */
   readonly bytes: Uint8Array;
+  /** Unsaved text that the editor starts with. */
+  readonly typed?: string | undefined;
   readonly action: string;
-  readonly onSave: (value: Uint8Array) => void;
+  readonly onSave: (value: Uint8Array, draft: Draft) => void;
   /** Called when the text starts or ceases to differ from the stored value. */
   readonly onEdit?: (draft: Draft | undefined) => void;
 };
 
-export function Value({ name, bytes, action, onSave, onEdit }: ValueProps) {
-  const forms = useMemo(() => formatsOf(bytes), []);
+export function Value({ name, bytes, typed, action, onSave, onEdit }: ValueProps) {
+  const forms = useMemo(() => formatsOf(bytes), [bytes]);
   const chosen = useSignal(forms[0]!.name);
   const form = forms.find(({ name }) => name === chosen.value) ?? forms[0]!;
   const shown = useMemo(() => form.read(), [form]);
-  const draft = useMemo(() => new Draft(name, textOf(bytes) ?? ''), []);
+  const draft = useMemo(() => new Draft(name, textOf(bytes) ?? '', typed), []);
+  useLayoutEffect(() => {
+    draft.stored.value = textOf(bytes) ?? '';
+  }, [bytes]);
   const isChanged = draft.isChanged.value;
   // `useEffect` runs a frame later, so a watch event could discard the edit first.
   useLayoutEffect(() => {
@@ -45,7 +50,7 @@ export function Value({ name, bytes, action, onSave, onEdit }: ValueProps) {
   }, [isChanged]);
   const isText = form.name === 'Text';
   const isWhole = useSignal(false);
-  const isCut = shown.length > SHOWN_MAX && !isWhole.value;
+  const isCut = shown.length > SHOWN_MAX && !isWhole.value && !(isText && isChanged);
   return (
     <div class="value">
       <Choice
@@ -90,7 +95,7 @@ type EditProps = Pick<ValueProps, 'action' | 'onSave'> & {
 function Edit({ draft, stored, action, onSave }: EditProps) {
   const { text, syntax } = draft;
   const problem = draft.problem.value;
-  const endings = useMemo(() => describeLineEndings(stored), []);
+  const endings = useMemo(() => describeLineEndings(stored), [stored]);
   return (
     <>
       <TextInput
@@ -128,7 +133,7 @@ function Edit({ draft, stored, action, onSave }: EditProps) {
       <button
         type="button"
         class={problem === undefined ? 'main' : 'danger'}
-        onClick={() => onSave(draft.bytes())}
+        onClick={() => onSave(draft.bytes(), draft)}
       >
         {problem === undefined ? action : `${action} anyway`}
       </button>
@@ -168,6 +173,6 @@ function Picture({ bytes, type }: { bytes: Uint8Array; type: string }) {
     const url = URL.createObjectURL(new Blob([bytes as BlobPart], { type }));
     address.value = url;
     return () => URL.revokeObjectURL(url);
-  }, []);
+  }, [bytes]);
   return address.value === '' ? null : <img src={address.value} alt="Preview of the value" />;
 }

@@ -257,6 +257,58 @@ t.test('the key browser reads and edits keys', needsBrowser(), async (t) => {
     t.equal((await fetch(place)).status, 404);
   });
 
+  await t.test('text that is typed during a save stays in the editor', async (t) => {
+    const place = `http://${clientEndpoints[0]}/v2/keys/typing`;
+    const putV2 = (value) => fetch(place, { method: 'PUT', body: new URLSearchParams({ value }) });
+    await Promise.all([putV2(''), client.put('typed.yaml', '')]);
+    const page = await open(t);
+    const button = buttonsOf(page);
+    const value = page.getByLabel('Value');
+    const unsaved = page.getByRole('heading', { name: 'Unsaved changes' });
+    const typeDuring = async (action: string, url: RegExp): Promise<void> => {
+      await value.fill('a');
+      const held = Promise.withResolvers();
+      await page.route(url, held.resolve, { times: 1 });
+      await button(action).click();
+      const route = await held.promise;
+      await value.press('End');
+      await page.keyboard.type('b');
+      await route.continue();
+      // The diff starts from the saved text.
+      await page.locator('.unsaved .gone').filter({ hasText: 'a' }).waitFor();
+    };
+    const finish = async (): Promise<void> => {
+      await page.keyboard.type('c');
+      await button('Save').click();
+      await unsaved.waitFor({ state: 'detached' });
+    };
+
+    await button('typed.yaml').click();
+    await typeDuring('Save', /kv\/txn/);
+    await finish();
+    t.equal(String((await client.get('typed.yaml'))?.value), 'abc', 'with its focus');
+
+    await button('New key').click();
+    await page.getByLabel('Key', { exact: true }).fill('typed');
+    await typeDuring('Create', /kv\/txn/);
+    await value.press('End');
+    await finish();
+    t.equal(String((await client.get('typed'))?.value), 'abc');
+
+    await button('typing').click();
+    await page.getByText('created at index').waitFor();
+    await typeDuring('Save', /prevIndex/);
+    await finish();
+    t.equal((await (await fetch(place)).json()).node.value, 'abc');
+
+    await value.fill('mine');
+    await putV2('theirs');
+    await button('Delete').click();
+    await button('Delete').click();
+    await page.getByRole('alert').filter({ hasText: /\S/ }).waitFor();
+    t.equal(await value.inputValue(), 'mine', 'also after a rejected deletion');
+  });
+
   await t.test('a narrow window shows one folder at a time', async (t) => {
     for (const name of ['a', 'b/c']) await client.put(`way/down/${name}`, name);
     const page = await open(t);
