@@ -25,7 +25,7 @@ export async function withFile<T>(
 /**
  * Adds read-ahead: most pages are adjacent, and a system call per page costs more than the read.
  */
-function createSource(descriptor: number, sizeBytes: number): ByteSource {
+export function createSource(descriptor: number, sizeBytes: number): ByteSource {
   let ahead = Buffer.alloc(0);
   let aheadOffset = 0;
   let aheadBytes = AHEAD_BYTES_MIN;

@@ -7,11 +7,11 @@ import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import type { Client } from '../../include/client.ts';
 import { FIRST_KEY } from '../../src/base/key-prefix.ts';
-import { createEtcdSide } from '../../src/commands/backups/migrate/etcd-side.ts';
-import type { Side, Write } from '../../src/commands/backups/migrate/side.ts';
+import type { Side } from '../../src/commands/backups/migrate/side.ts';
 import { createCluster, type ProcessCluster, runCommand } from '../cluster/processes.ts';
 import { startCommand } from '../commands/fake-terminal.ts';
 import { needs } from '../requirements.ts';
+import { connectEtcd, put, remove } from './etcd-writes.ts';
 import { etcdctl, PATIENT } from './etcdctl.ts';
 import { startEtcd } from './servers.ts';
 
@@ -22,15 +22,6 @@ const TRANSACTIONS = 120;
 
 /** Non-adjacent keys of one lease. There are more than a transaction may have operations. */
 const LEASED = 150;
-
-function put(key: string, value: string, lease = 0n): Write {
-  const pair = { key: Buffer.from(key), value: Buffer.from(value), lease };
-  return { kind: 'put', pair: { ...pair, createRevision: 0, modRevision: 0, version: 0 } };
-}
-
-function remove(key: string, rangeEnd = ''): Write {
-  return { kind: 'delete', key: Buffer.from(key), rangeEnd: Buffer.from(rangeEnd) };
-}
 
 const name = (slot: number): string => `many/${String(slot).padStart(4, '0')}`;
 
@@ -87,13 +78,14 @@ function migrate(t: Test, cluster: ProcessCluster, ...flags: readonly string[]) 
 
 async function moveTwice(t: Test): Promise<void> {
   const endpoint = await startEtcd(t, ['--bcrypt-cost=4']);
-  const etcd = createEtcdSide({ origins: [`http://${endpoint}`] });
+  const etcd = connectEtcd(t, endpoint);
   await etcd.grantLease(77n, 600);
   await etcd.write([put('leased', '1', 77n), put('a', '1')]);
   const { cluster, back } = await restoreTwice(t, endpoint);
 
   const into = migrate(t, cluster, '--from', endpoint);
   const out = migrate(t, cluster, '--to', back);
+  for (const { complained } of [into, out]) await complained('caught up');
   await etcd.grantLease(88n, 600);
   await etcd.write([put('brief', '1', 88n)]);
   await write(etcd, 0, TRANSACTIONS / 2);
@@ -104,8 +96,8 @@ async function moveTwice(t: Test): Promise<void> {
   const client = cluster.client();
   await etcd.revokeLease(88n);
   const revision = await etcd.revision();
-  const { kvs } = await etcd.readPage(FIRST_KEY, revision);
-  const said = { exitCode: 0, out: `equal at revision ${revision}: ${kvs.length} keys\n` };
+  const keyCount = await etcd.countKeys(FIRST_KEY, Buffer.from('~'));
+  const said = { exitCode: 0, out: `equal at revision ${revision}: ${keyCount} keys\n` };
   for (const command of [into, out]) {
     command.interrupt();
     const outcome = await command.ended;
@@ -123,8 +115,7 @@ async function beFoundOut(t: Test, { cluster, client, endpoint, revision }: Move
   for (const words of ['user add root:secret', 'user grant-role root root', 'auth enable']) {
     await etcdctl(endpoint, [...PATIENT, ...words.split(' ')]);
   }
-  const origins = [`http://${endpoint}`];
-  const etcd = createEtcdSide({ origins, login: { user: 'root', password: 'secret' } });
+  const etcd = connectEtcd(t, endpoint, { login: { user: 'root', password: 'secret' } });
   const from = (how: string) =>
     migrate(t, cluster, '--from', endpoint, '--etcd-user=root:secret', how).ended;
 

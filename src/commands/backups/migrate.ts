@@ -1,11 +1,9 @@
 /**
  * `kvorum migrate --from <etcd>` or `--to <etcd>`: replicates a running cluster into another that
- * was restored from its snapshot. Once the destination has caught up, compares the two.
+ * was restored from its snapshot. Compares the two, and cuts over if asked.
  */
 
 import type { ArgumentsCamelCase, InferredOptionTypes } from 'yargs';
-import type { Client } from '../../../include/client.ts';
-import type { JsonGatewayOptions } from '../../server/discovery/json-gateway.ts';
 import { rejectPositionals } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { type CommandContext, completeLogin, openInvocation } from '../line/context.ts';
@@ -19,9 +17,11 @@ import {
 } from '../line/interrupts.ts';
 import { inOneHistory } from '../line/one-history.ts';
 import { type Flags, readLogin, type Settings } from '../line/settings.ts';
+import { quoteShellWord } from '../line/shell-tokenizer.ts';
 import { readTls } from '../line/tls-flags.ts';
-import type { MigrationRunner, Outcome } from './migrate/runner.ts';
-import type { Side } from './migrate/side.ts';
+import type { EtcdOptions } from './migrate/etcd-channel.ts';
+import type { Clusters, Outcome } from './migrate/runner.ts';
+import { cannotFollow } from './migrate/side.ts';
 
 const MIGRATE_FLAGS = {
   from: {
@@ -31,9 +31,21 @@ const MIGRATE_FLAGS = {
   to: { ...TAKES.list, describe: 'endpoints of the etcd cluster to migrate to, comma-separated' },
   'until-equal': {
     type: 'boolean',
-    describe: 'catch up, compare and exit without waiting for Ctrl-C; stop all writers first',
+    describe: 'catch up, compare and exit without waiting for Ctrl-C',
   },
   verify: { type: 'boolean', describe: 'compare the two clusters without replicating' },
+  cutover: {
+    type: 'boolean',
+    describe: 'compare, fence etcd with a CORRUPT alarm, catch up, and let the copy accept writes',
+  },
+  abort: {
+    type: 'boolean',
+    describe: 'give up a cutover: keep the copy read-only, and let etcd accept writes again',
+  },
+  'discard-v2-keys': {
+    type: 'boolean',
+    describe: "with --cutover: proceed although etcd's v2 keys are left behind",
+  },
   'etcd-cacert': {
     ...TAKES.file,
     describe: 'CA bundle used to verify the certificates of the etcd cluster',
@@ -53,12 +65,27 @@ const MIGRATE_FLAGS = {
 
 const DETAILS = `\
 Replicates a running etcd cluster to kvorum (--from), or kvorum to etcd (--to). The destination \
-must be restored from a snapshot of the source, and no other client may write to it. Each later \
-revision is replayed with the same revision number, leases are kept alive, and the replication \
-lag is shown.
+must be restored from a snapshot of the source; restore kvorum with --copy. The command compares \
+keys, leases, users and roles, and replays each later revision with the same number. After Ctrl-C, \
+it catches up and prints "equal at revision N". It needs the root role in both clusters, and room \
+for two snapshots in TMPDIR.
 
-To cut over, stop all writers and press Ctrl-C. The command catches up to the last revision, \
-compares every key and prints "equal at revision N".`;
+Only --cutover and --abort change the source. If a cutover fails or is killed, run it again to \
+finish it, or give it up with --abort.`;
+
+/** The flags that each select another procedure than following the source. */
+const MODES = ['cutover', 'abort', 'verify', 'until-equal'] as const;
+
+/** The flags that say how to reach the clusters, without those that hold secrets. */
+const CONNECTION_FLAGS = ['from', 'endpoints', 'insecure-transport'].concat(
+  ['cacert', 'cert', 'key', 'insecure-skip-tls-verify', 'user'].flatMap((name) => [
+    name,
+    `etcd-${name}`,
+  ]),
+);
+
+/** Milliseconds for which --verify and --abort wait for a cluster: enough for an election. */
+const PATIENCE_MS = 15_000;
 
 type Argv = ArgumentsCamelCase<InferredOptionTypes<typeof MIGRATE_FLAGS>>;
 
@@ -79,83 +106,90 @@ export const command: Command = defineCommand({
     if (given === undefined || (from !== undefined && to !== undefined)) {
       rejectArguments('migrate needs exactly one of --from and --to');
     }
+    checkModes(argv);
     const { client, settings } = await openInvocation(context, argv, undefined, 'history');
-    const { createKvorumSide } = await import('./migrate/kvorum-side.ts');
-    const { createEtcdSide } = await import('./migrate/etcd-side.ts');
-    const kvorum = createKvorumSide(client);
-    const gateway = await readGateway(context, settings, argv, given);
+    const { EtcdChannel } = await import('./migrate/etcd-channel.ts');
+    const { Divergence } = await import('./migrate/verify.ts');
+    const channel = new EtcdChannel(await readEtcdOptions(context, settings, argv, given));
     try {
-      const etcd = createEtcdSide(gateway);
-      const [source, destination] = from === undefined ? [kvorum, etcd] : [etcd, kvorum];
-      await migrate(context, argv, client, source, destination);
+      const clusters = { client, channel, isFromEtcd: from !== undefined };
+      const { text, problem } = await migrate(context, argv, clusters);
+      context.terminal.write(`${text}\n`);
+      if (problem !== undefined) throw new CommandError(ExitCode.Error, problem);
+    } catch (error) {
+      if (!(error instanceof Divergence)) throw error;
+      context.terminal.write(error.message);
+      throw cannotFollow('the destination differs from the source');
     } finally {
-      gateway.agent?.destroy();
+      channel.close();
     }
   },
 });
 
-async function migrate(
-  context: CommandContext,
-  argv: Argv,
-  client: Client,
-  source: Side,
-  destination: Side,
-): Promise<void> {
-  const { MigrationRunner } = await import('./migrate/runner.ts');
-  const runner = new MigrationRunner(context.terminal, source, destination);
-  const outcome = await runUntilCutover(context, argv, client, runner);
-  const { revision, keyCount, differences, sourceRevision } = outcome;
-  if (differences.length > 0) {
-    const lines = differences.map((each) => `${each}\n`).join('');
-    context.terminal.write(`different at revision ${revision}:\n${lines}`);
-    throw new ReportedFailure(ExitCode.Error);
-  }
-  context.terminal.write(`equal at revision ${revision}: ${keyCount} keys\n`);
-  if (argv.verify === true || sourceRevision === revision) return;
-  const what = `the source has advanced to revision ${sourceRevision}: stop all writers`;
-  throw new CommandError(ExitCode.Error, `${what} and run this command again`);
+function checkModes(argv: Argv): void {
+  if (argv['discard-v2-keys'] && !argv.cutover)
+    rejectArguments('--discard-v2-keys needs --cutover');
+  if (!argv.cutover && !argv.abort) return;
+  const [mode, other] = MODES.filter((name) => argv[name]);
+  if (other !== undefined) rejectArguments(`--${mode} cannot be combined with --${other}`);
+  if (argv.from !== undefined) return;
+  rejectArguments(`--${mode} needs --from: go back with \`kvorum snapshot save --format etcd\``);
 }
 
-/** Runs the migration. The first interrupt starts the cutover; a second one aborts. */
-function runUntilCutover(
-  context: CommandContext,
-  argv: Argv,
-  client: Client,
-  runner: MigrationRunner,
-): Promise<Outcome> {
-  const run = (cutover: AbortSignal, outer: AbortSignal): Promise<Outcome> =>
-    inOneHistory(client, outer, (signal) => runner.run(cutover, signal));
-  if (argv.verify === true) {
-    return untilInterrupted(context, (outer) =>
-      inOneHistory(client, outer, (signal) => runner.verify(signal)),
-    );
-  }
-  if (argv['until-equal'] === true) {
+/** Runs the procedure that the flags select. While following, a second interrupt aborts. */
+function migrate(context: CommandContext, argv: Argv, clusters: Clusters): Promise<Outcome> {
+  const run = (finish: AbortSignal, outer: AbortSignal): Promise<Outcome> =>
+    inOneHistory(clusters.client, outer, async (signal) => {
+      const { abortCutover, compareOnly, cutOver, follow } = await import('./migrate/runner.ts');
+      const { Task } = await import('./migrate/task.ts');
+      const patienceMs = argv.verify || argv.abort ? PATIENCE_MS : Number.POSITIVE_INFINITY;
+      const task = new Task(context.terminal, signal, patienceMs);
+      try {
+        if (argv.verify) return await compareOnly(task, clusters);
+        if (argv.abort) return await abortCutover(task, clusters);
+        if (!argv.cutover) return await follow(task, clusters, finish);
+        const abortCommand = abortCommandOf(argv);
+        const discardsV2Keys = argv['discard-v2-keys'] === true;
+        return await cutOver(task, clusters, { abortCommand, discardsV2Keys });
+      } finally {
+        task.stop();
+      }
+    });
+  if (MODES.some((name) => argv[name]))
     return untilInterrupted(context, (signal) => run(AbortSignal.abort(), signal));
-  }
-  return withInterruptCleanup(context, async (cutover) => {
+  return withInterruptCleanup(context, async (finish) => {
     const over = new AbortController();
     const giveUp = (): void => over.abort(new ReportedFailure(EXIT_INTERRUPTED));
     let stop = (): void => {};
     // A second signal kills a standalone process; inside `kvorum shell` it needs a listener.
-    whenAborted(cutover).then(() => {
+    whenAborted(finish).then(() => {
       stop = context.interrupts?.listen(giveUp) ?? stop;
     });
     try {
-      return await run(cutover, over.signal);
+      return await run(finish, over.signal);
     } finally {
       stop();
     }
   });
 }
 
+/** Returns the command that gives a cutover up. It prompts for passwords, so no log has them. */
+function abortCommandOf(argv: Argv): string {
+  const words = CONNECTION_FLAGS.flatMap((name) => {
+    if (argv[name] === undefined) return [];
+    const value = String(argv[name]);
+    return `--${name}=${name.endsWith('user') ? value.split(':')[0] : value}`;
+  });
+  return `kvorum migrate --abort ${words.map(quoteShellWord).join(' ')}`;
+}
+
 /** Reads the connection options for etcd. kvorum's credentials are never sent to etcd. */
-async function readGateway(
+async function readEtcdOptions(
   context: CommandContext,
   settings: Settings,
   argv: Argv,
   endpoints: string,
-): Promise<JsonGatewayOptions> {
+): Promise<EtcdOptions> {
   const tls = readTls((name) => (name === 'insecure-transport' ? undefined : argv[`etcd-${name}`]));
   const given = readLogin({ user: argv['etcd-user'], password: argv['etcd-password'] }, {});
   const { login } = await completeLogin(context, { ...settings, login: given, token: undefined });
@@ -173,11 +207,8 @@ async function readGateway(
       `"${endpoints}": expected host:port endpoints, either all with TLS or all without`,
     );
   }
-  const { Agent } = isSecure ? await import('node:https') : await import('node:http');
   return {
     origins,
-    serverName: 'etcd',
-    agent: new Agent({ keepAlive: true }),
     ...(login === undefined ? {} : { login: { ...login, password: login.password ?? '' } }),
     files: {
       caFile: tls?.trustedCaFile,

@@ -61,3 +61,8 @@ function closingQuote(line: string, from: number, quote: string): number {
 function resolveEscapes(text: string): string {
   return text.replace(/\\(.)/gs, (whole, character) => ESCAPES.get(character) ?? whole);
 }
+
+/** Quotes a word for any POSIX shell, if it needs that. */
+export function quoteShellWord(word: string): string {
+  return /^[\w%+,./:@-][\w%+,./:=@-]*$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+}

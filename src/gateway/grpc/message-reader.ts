@@ -12,7 +12,8 @@ import { GrpcCode } from '../../../include/gateway.ts';
 import { type Budget, BudgetShare } from '../calls/budget.ts';
 import { RpcError } from '../calls/call.ts';
 
-const HEAD_BYTES = 5;
+/** The size of a message's flag and length. */
+export const HEAD_BYTES = 5;
 
 /** Receives a complete message as a view of the pushed bytes. */
 type OnMessage = (buffer: Buffer, start: number, end: number, isCompressed: boolean) => void;

@@ -1,8 +1,9 @@
 /** A minimal HTTP client for discovery registries and other HTTP servers. */
 
 import { once } from 'node:events';
-import type { Agent, IncomingMessage } from 'node:http';
+import type { IncomingMessage } from 'node:http';
 import { text } from 'node:stream/consumers';
+import type { ConnectionOptions } from 'node:tls';
 import type { TlsFiles } from '../../../include/server.ts';
 import { assert } from '../../base/assert.ts';
 import { messageOf } from '../../base/errors.ts';
@@ -21,10 +22,6 @@ export type HttpRequest = {
   readonly body?: string;
   readonly files?: TlsFiles;
   readonly timeoutMs?: number;
-  /** Agent for connection reuse. Without one, each request opens its own connection. */
-  readonly agent?: Agent | undefined;
-  /** Name of the server in error messages. Defaults to `the registry`. */
-  readonly serverName?: string;
 };
 
 /** An HTTP response. `sendHttpRequest` returns only those with a status below 500. */
@@ -34,8 +31,8 @@ export type HttpResponse = {
   readonly text: string;
 };
 
-/** A response exceeded RESPONSE_BYTES_MAX. A retry will not help, but a smaller request may. */
-export class ResponseTooLongError extends Error {
+/** A response exceeded RESPONSE_BYTES_MAX. A retry will not help. */
+class ResponseTooLongError extends Error {
   override readonly name = 'AnswerTooLong';
 }
 
@@ -58,28 +55,34 @@ export async function sendHttpRequest(request: HttpRequest): Promise<HttpRespons
 
 /** Builds the retryable error for a server that is unavailable. */
 export function unavailableError(
-  { url, serverName = 'the registry' }: Pick<HttpRequest, 'url' | 'serverName'>,
+  { url, serverName = 'the registry' }: { readonly url: string; readonly serverName?: string },
   cause: unknown,
 ): UnavailableError {
   const reason = messageOf(cause);
   return new UnavailableError(`${serverName} at ${new URL(url).origin}: ${reason}`, { cause });
 }
 
-/** Sends a request and returns the response with its body unread. */
-export async function openResponse(
-  request: HttpRequest,
-  signal: AbortSignal,
-): Promise<IncomingMessage> {
-  const { method, url, headers = {}, body, files = {}, agent = false } = request;
+/** Reads the files of a TLS client. */
+export function tlsOptionsOf(
+  files: TlsFiles = {},
+): Pick<ConnectionOptions, 'ca' | 'cert' | 'key' | 'rejectUnauthorized'> {
   const read = (path: string | undefined) => (path ? normalizePem(readUserBytes(path)) : undefined);
-  const options = { method, headers, signal, agent };
+  return {
+    ca: read(files.caFile),
+    cert: read(files.certFile),
+    key: read(files.keyFile),
+    rejectUnauthorized: files.skipVerify !== true,
+  };
+}
+
+/** Sends a request and returns the response with its body unread. */
+async function openResponse(request: HttpRequest, signal: AbortSignal): Promise<IncomingMessage> {
+  const { method, url, headers = {}, body, files } = request;
+  const options = { method, headers, signal, agent: false };
   const sent = url.startsWith('https:')
     ? (await import('node:https')).request(url, {
         ...options,
-        ca: read(files.caFile),
-        cert: read(files.certFile),
-        key: read(files.keyFile),
-        rejectUnauthorized: files.skipVerify !== true,
+        ...tlsOptionsOf(files),
       })
     : (await import('node:http')).request(url, options);
   sent.end(body);
@@ -89,7 +92,7 @@ export async function openResponse(
 }
 
 /** Reads a response body to its end. */
-export async function readResponse(response: IncomingMessage): Promise<HttpResponse> {
+async function readResponse(response: IncomingMessage): Promise<HttpResponse> {
   let bytes = 0;
   response.on('data', (chunk: Buffer) => {
     bytes += chunk.length;

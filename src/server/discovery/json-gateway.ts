@@ -3,20 +3,9 @@
  * are base64 and zero values are omitted.
  */
 
-import type { Agent, IncomingMessage } from 'node:http';
 import { ServerError, type TlsFiles } from '../../../include/server.ts';
-import {
-  type HttpRequest,
-  type HttpResponse,
-  openResponse,
-  readResponse,
-  sendHttpRequest,
-  unavailableError,
-} from './http-client.ts';
+import { type HttpRequest, type HttpResponse, sendHttpRequest } from './http-client.ts';
 import { UnavailableError } from './registry.ts';
-
-/** Idle time before TCP keepalive probes, which tell a dead host from a quiet one. */
-const KEEP_ALIVE_MS = 10_000;
 
 /** The messages of an overloaded server and of a limit on a rate. */
 const OVERLOADED = /too many requests|per second on each member/;
@@ -28,10 +17,6 @@ export type JsonGatewayOptions = {
   readonly files?: TlsFiles;
   readonly login?: { readonly user: string; readonly password: string } | undefined;
   readonly timeoutMs?: number;
-  /** Agent for connection reuse. */
-  readonly agent?: Agent;
-  /** Name of the server in error messages. Defaults to `the registry`. */
-  readonly serverName?: string;
 };
 
 /**
@@ -52,22 +37,6 @@ export class JsonGateway {
     return this.#withFailover(async () => {
       const httpRequest = await this.#authenticatedRequest(path, body);
       return JSON.parse(this.#bodyOrThrow(await sendHttpRequest(httpRequest)));
-    });
-  }
-
-  /** Opens a streaming response, which carries one line of JSON per message. */
-  open(path: string, body: object, signal: AbortSignal): Promise<IncomingMessage> {
-    return this.#withFailover(async () => {
-      const httpRequest = await this.#authenticatedRequest(path, body);
-      const response = await openResponse(httpRequest, signal).catch((cause: unknown) => {
-        throw unavailableError(httpRequest, cause);
-      });
-      response.socket.setKeepAlive(true, KEEP_ALIVE_MS);
-      if (response.statusCode === 200) return response;
-      const reply = await readResponse(response);
-      if (reply.status >= 500) throw unavailableError(httpRequest, reply.text.trim());
-      this.#bodyOrThrow(reply);
-      return response;
     });
   }
 
@@ -108,8 +77,7 @@ export class JsonGateway {
   /** Returns the body of a successful response, or throws. */
   #bodyOrThrow({ status, text }: HttpResponse): string {
     if (status === 200) return text;
-    const { origins, serverName = 'the registry' } = this.#options;
-    const what = `${serverName} at ${origins}: ${status} ${text.trim()}`;
+    const what = `the registry at ${this.#options.origins}: ${status} ${text.trim()}`;
     if (status === 401 && this.#bearer !== undefined) {
       // The token may have expired. Drop it so that a retry authenticates again.
       this.#bearer = undefined;

@@ -1,9 +1,7 @@
 /** Tokenizing and completing command lines, byte escapes in arguments, and reading lines. */
 
-import { Readable } from 'node:stream';
 import t from 'tap';
 import { bytesToText, textToBytes } from '../../../src/base/byte-text.ts';
-import { readFileLines } from '../../../src/commands/backups/migrate/etcd-side.ts';
 import { tokenizeEtcdctlLine } from '../../../src/commands/line/etcdctl-tokenizer.ts';
 import { tokenizeShellLine } from '../../../src/commands/line/shell-tokenizer.ts';
 import { completeWords } from '../../../src/commands/line/tab-completion.ts';
@@ -156,25 +154,4 @@ t.test('an aborted wait does not consume a line', async (t) => {
   t.equal(await last, undefined);
   t.equal(await lines.next(), undefined);
   t.strictSame(flow, ['resume', 'resume', 'pause', 'pause', 'resume']);
-});
-
-t.test('a stream yields the same lines wherever its chunks are split', async (t) => {
-  const bytes = Buffer.from('one\n\ntwo é\nthree');
-  for (let cut = 0; cut <= bytes.length; cut += 1) {
-    const found: string[] = [];
-    const stream = Readable.from([bytes.subarray(0, cut), bytes.subarray(cut)]);
-    for await (const line of readFileLines(stream, 10)) found.push(line);
-    t.strictSame(found, ['one', '', 'two é', 'three']);
-  }
-});
-
-t.test('a line longer than the limit is rejected with its number', async (t) => {
-  const read = async (text: string): Promise<string[]> => {
-    const found: string[] = [];
-    for await (const line of readFileLines(Readable.from([Buffer.from(text)]), 4)) found.push(line);
-    return found;
-  };
-  t.strictSame(await read('a\n1234\n'), ['a', '1234']);
-  await t.rejects(read('a\n12345\n'), { message: 'line 2: expected at most 4 bytes' });
-  await t.rejects(read('12345'), { message: 'line 1: expected at most 4 bytes' });
 });

@@ -1,115 +1,179 @@
 /**
- * Compares two clusters at one revision, page by page: every key with its value, version, revisions
- * and lease.
+ * Compares the images of two clusters at the destination's revision: every key with its value,
+ * version, revisions and lease, and the users, roles and leases.
+ *
+ * An image is ordered by revision, so a digest of each change is sorted by key, on disk:
+ *
+ *   key | side u8 | position u48 | create revision, mod revision, version, lease i64 | SHA-256
  */
 
+import { createHash } from 'node:crypto';
+import { setImmediate as nextIteration } from 'node:timers/promises';
 import type { KeyValue } from '../../../../include/kvstore.ts';
-import { FIRST_KEY, keyAfter } from '../../../base/key-prefix.ts';
+import { readMeta, readRoles, readUsers } from '../../../etcd/database/database.ts';
+import { PairSorter } from '../../../etcd/store/pair-sorter.ts';
 import { goQuote } from '../../printers/go-quote.ts';
-import type { Side } from './side.ts';
+import { type Image, temporaryPath } from './image.ts';
+import { cannotFollow } from './side.ts';
 
-/** The comparison stops after this many differences. */
+/** The most differences that are reported. */
 export const DIFFERENCES_MAX = 10;
+
+/** The most memory for the keys whose deletions the source has compacted, and its cost per key. */
+const VANISHED_BYTES_MAX = 256 * 1024 * 1024;
+const KEY_OVERHEAD_BYTES = 128;
+
+/** A run is sorted in one event-loop iteration, so it is small. */
+const RUN_BYTES = 8 * 1024 * 1024;
+const KEYS_PER_ITERATION = 4_096;
+
+const FIELDS = ['createRevision', 'modRevision', 'version', 'lease'] as const;
+const FIELDS_OFFSET = 7;
+const HASH_OFFSET = FIELDS_OFFSET + 8 * FIELDS.length;
 
 /** The result of a comparison. */
 export type Comparison = {
-  /** Keys of the source that were compared. */
+  /** The destination's keys. */
   readonly keyCount: number;
   /** The first differences, one line each. Empty if the clusters are equal. */
   readonly differences: readonly string[];
+  /** The destination's keys that the source has deleted in revisions that it has compacted. */
+  readonly vanished: readonly Buffer[];
 };
 
-/** Reads a page of pairs, retrying transient failures. */
-export type ReadPage = Side['readPage'];
+/** What a comparison of keys needs from an image. */
+export type KeyHistory = Pick<Image, 'revision' | 'compactRevision' | 'changes'>;
 
-/** Compares both clusters at `revision`. Calls `onKeys` periodically with the keys compared. */
-export async function compareSides(
-  source: ReadPage,
-  destination: ReadPage,
-  revision: number,
-  onKeys: (keyCount: number) => void,
+/** A key's last digest in the source and in the destination. */
+type Versions = { readonly key: Buffer; readonly digests: (Buffer | undefined)[] };
+
+/**
+ * Compares the keys. If the source has compacted beyond the destination's revision, the keys that
+ * it changed in between cannot be compared, and are left out.
+ *
+ * @param onProgress may throw to stop
+ */
+export async function compareKeys(
+  source: KeyHistory,
+  destination: KeyHistory,
+  onProgress: (text: string) => void,
 ): Promise<Comparison> {
-  const sourceCursor = new PairCursor(source, revision);
-  const destinationCursor = new PairCursor(destination, revision);
+  const { revision } = destination;
+  const sourceRevision = Math.max(revision, source.compactRevision);
+  const sorter = new PairSorter(temporaryPath(), RUN_BYTES);
   const differences: string[] = [];
-  let keyCount = 0;
-  while (differences.length < DIFFERENCES_MAX) {
-    if (sourceCursor.needsPage || destinationCursor.needsPage) {
-      if (keyCount > 0) onKeys(keyCount);
-      await Promise.all([sourceCursor.fill(), destinationCursor.fill()]);
+  const vanished: Buffer[] = [];
+  let [position, visitCount, keyCount, vanishedBytes] = [0, 0, 0, 0];
+  try {
+    for (const [side, image] of [source, destination].entries()) {
+      for await (const events of image.changes()) {
+        for (const { kv } of events) {
+          position += 1;
+          if (kv.modRevision <= sourceRevision) sorter.put(kv.key, digestOf(side, position, kv));
+        }
+        onProgress(`${position} changes read`);
+      }
     }
-    const [ours, theirs] = [sourceCursor.pair, destinationCursor.pair];
-    if (ours === undefined && theirs === undefined) break;
-    const order = orderOf(ours, theirs);
-    if (order <= 0) {
-      sourceCursor.step();
-      keyCount += 1;
+    for (const { key, digests } of versionsOf(sorter)) {
+      const [ours, theirs] = digests.map((each) => (fieldOf(each, 'version') ? each : undefined));
+      if (theirs !== undefined) keyCount += 1;
+      if (sourceRevision > revision && theirs !== undefined && digests[0] === undefined) {
+        vanished.push(Buffer.from(key));
+        vanishedBytes += key.length + KEY_OVERHEAD_BYTES;
+        if (vanishedBytes > VANISHED_BYTES_MAX)
+          throw cannotFollow(`the source has compacted over ${vanished.length} deletions`);
+      } else if (fieldOf(digests[0], 'modRevision') <= revision) {
+        const found = differences.length < DIFFERENCES_MAX && differenceOf(ours, theirs);
+        if (found) differences.push(`${goQuote(key)}: ${found}`);
+      }
+      visitCount += 1;
+      if (visitCount % KEYS_PER_ITERATION > 0) continue;
+      onProgress(`${keyCount} keys`);
+      await nextIteration();
     }
-    if (order >= 0) destinationCursor.step();
-    const found = differenceOf(order <= 0 ? ours : undefined, order >= 0 ? theirs : undefined);
-    if (found !== undefined) differences.push(found);
+  } finally {
+    sorter.close();
   }
-  return { keyCount, differences };
+  return { keyCount, differences, vanished };
 }
 
-/** Compares two pairs by key. Undefined, meaning the end of the keys, sorts last. */
-function orderOf(ours: KeyValue | undefined, theirs: KeyValue | undefined): number {
-  if (ours === undefined) return 1;
-  return theirs === undefined ? -1 : Buffer.compare(ours.key, theirs.key);
+function digestOf(side: number, position: number, pair: KeyValue): Buffer {
+  const head = Buffer.allocUnsafe(HASH_OFFSET);
+  head[0] = side;
+  head.writeUIntBE(position, 1, FIELDS_OFFSET - 1);
+  for (const [slot, name] of FIELDS.entries())
+    head.writeBigInt64BE(BigInt(pair[name]), FIELDS_OFFSET + 8 * slot);
+  return Buffer.concat([head, createHash('sha256').update(pair.value).digest()]);
 }
 
-/** Describes how a key differs between the clusters, or returns undefined if it does not. */
-function differenceOf(
-  ours: KeyValue | undefined,
-  theirs: KeyValue | undefined,
-): string | undefined {
-  if (ours === undefined || theirs === undefined) {
-    const key = goQuote((ours ?? theirs)?.key ?? FIRST_KEY);
-    return `${key}: only in the ${theirs === undefined ? 'source' : 'destination'}`;
+function fieldOf(digest: Buffer | undefined, name: (typeof FIELDS)[number]): bigint {
+  return digest?.readBigInt64BE(FIELDS_OFFSET + 8 * FIELDS.indexOf(name)) ?? 0n;
+}
+
+function* versionsOf(sorter: PairSorter): Generator<Versions> {
+  let last: Versions | undefined;
+  for (const { key, rest } of sorter.pairs()) {
+    if (!last?.key.equals(key)) {
+      if (last !== undefined) yield last;
+      last = { key: Buffer.from(key), digests: [undefined, undefined] };
+    }
+    last.digests[rest[0]!] = Buffer.from(rest);
   }
-  const parts = COMPARED_FIELDS.filter((field) => ours[field] !== theirs[field]).map((field) => {
-    return `${field} ${ours[field]} and ${theirs[field]}`;
+  if (last !== undefined) yield last;
+}
+
+/** Describes how a key differs between the clusters. The text is empty if it does not. */
+function differenceOf(ours: Buffer | undefined, theirs: Buffer | undefined): string {
+  if (ours === undefined || theirs === undefined) return ours === theirs ? '' : onlyIn(ours);
+  const parts = FIELDS.filter((name) => fieldOf(ours, name) !== fieldOf(theirs, name)).map(
+    (name) => `${name} ${fieldOf(ours, name)} and ${fieldOf(theirs, name)}`,
+  );
+  if (!ours.subarray(HASH_OFFSET).equals(theirs.subarray(HASH_OFFSET)))
+    parts.push('different value');
+  return parts.join(', ');
+}
+
+function onlyIn(ours: unknown): string {
+  return `only in the ${ours === undefined ? 'destination' : 'source'}`;
+}
+
+/**
+ * Returns the source's leases that the destination lacks, or has with another TTL. A further lease
+ * in the destination changes nothing: its keys would be differences.
+ */
+export function compareLeases(source: Image, destination: Image): string[] {
+  const theirs = destination.leases();
+  return [...source.leases()].flatMap(([id, ttlSeconds]) => {
+    const other = theirs.get(id);
+    if (other === ttlSeconds) return [];
+    const found = other === undefined ? onlyIn(id) : `TTL ${ttlSeconds} and ${other}`;
+    return `lease ${id.toString(16)}: ${found}`;
   });
-  if (!ours.value.equals(theirs.value)) parts.push('different value');
-  return parts.length === 0 ? undefined : `${goQuote(ours.key)}: ${parts.join(', ')}`;
 }
 
-const COMPARED_FIELDS = ['createRevision', 'modRevision', 'version', 'lease'] as const;
+/** Returns the differences in users, roles, and whether authentication is enabled. */
+export function compareAuth(source: Image, destination: Image): string[] {
+  const [ours, theirs] = [authOf(source), authOf(destination)];
+  return [...new Set([...ours.keys(), ...theirs.keys()])].flatMap((name) => {
+    const [own, other] = [ours.get(name), theirs.get(name)];
+    if (own === undefined || other === undefined) return `${name}: ${onlyIn(own)}`;
+    const parts = Object.keys(own).filter((part) => own[part] !== other[part]);
+    return parts.length === 0 ? [] : `${name}: different ${parts.join(', ')}`;
+  });
+}
 
-/** A cursor over all pairs at one revision. */
-class PairCursor {
-  readonly #read: ReadPage;
-  readonly #revision: number;
-  #kvs: readonly KeyValue[] = [];
-  #slot = 0;
-  /** Start key of the next page; undefined after the last page. */
-  #start: Buffer | undefined = FIRST_KEY;
-
-  constructor(read: ReadPage, revision: number) {
-    this.#read = read;
-    this.#revision = revision;
+function authOf(image: Image): Map<string, Readonly<Record<string, string>>> {
+  const database = image.open();
+  const facts = new Map<string, Record<string, string>>();
+  if (readMeta(database).isAuthEnabled) facts.set('authentication', {});
+  for (const { name, permissions } of readRoles(database)) {
+    const rules = permissions.map((rule) => [rule.type, goQuote(rule.key), goQuote(rule.rangeEnd)]);
+    facts.set(`role ${JSON.stringify(name)}`, { permissions: rules.sort().join() });
   }
-
-  /** The current pair; undefined at the end. */
-  get pair(): KeyValue | undefined {
-    return this.#kvs[this.#slot];
-  }
-
-  /** Whether the next page must be read before the cursor can continue. */
-  get needsPage(): boolean {
-    return this.#slot === this.#kvs.length && this.#start !== undefined;
-  }
-
-  step(): void {
-    this.#slot += 1;
-  }
-
-  async fill(): Promise<void> {
-    if (this.#start === undefined || !this.needsPage) return;
-    const { kvs, more } = await this.#read(this.#start, this.#revision);
-    const last = kvs.at(-1);
-    this.#start = more && last !== undefined ? keyAfter(last.key) : undefined;
-    this.#kvs = kvs;
-    this.#slot = 0;
-  }
+  for (const { name, passwordHash: password, roles } of readUsers(database))
+    facts.set(`user ${JSON.stringify(name)}`, {
+      password,
+      roles: JSON.stringify(roles.toSorted()),
+    });
+  return facts;
 }

@@ -1,10 +1,16 @@
 /** The kvorum side of a migration, using the native client. */
 
-import { type Client, type Operation, PAGE_BYTES } from '../../../../include/client.ts';
+import type { Client, Operation } from '../../../../include/client.ts';
 import { ErrorCode, KvorumError } from '../../../../include/errors.ts';
 import type { WatchEvent } from '../../../../include/kvstore.ts';
+import { createSystemClock } from '../../../base/clock.ts';
+import { hasCode } from '../../../base/errors.ts';
 import { FIRST_KEY, keyAfter } from '../../../base/key-prefix.ts';
+import { saveDatabase } from '../../../etcd/store/export.ts';
+import { memberIdOf } from '../../../gateway/calls/member-id.ts';
+import { UnavailableError } from '../../../server/discovery/registry.ts';
 import { whenAborted } from '../../line/interrupts.ts';
+import { surveyNodes } from '../../line/survey.ts';
 import type { Side, Write } from './side.ts';
 
 /** Concurrent writes share one WAL fsync. Going beyond this many gains little. */
@@ -22,22 +28,34 @@ export function createKvorumSide(client: Client): Side {
     writesInFlightMax: WRITES_IN_FLIGHT_MAX,
     countKeys: async (first, last) =>
       (await client.range(first, { rangeEnd: keyAfter(last), countOnly: true })).count,
-    readPage: (start, revision) =>
-      client.range(start, { fromKey: true, revision, pageBytes: PAGE_BYTES, uncounted: true }),
+    get: (key, revision) => client.get(key, { revision }),
+    isCompacted: (revision) =>
+      client.range(FIRST_KEY, { revision, countOnly: true }).then(
+        () => false,
+        (error: unknown) => hasCode(error, ErrorCode.Compacted) || Promise.reject(error),
+      ),
+    snapshot: (onChunk) => download(client, onChunk),
     leases: async () => {
       const { ids, isPartial } = await client.leases();
       if (isPartial) throw new KvorumError(ErrorCode.PermissionDenied);
       return ids;
     },
-    findLease: async (id) => {
-      const lease = await client.leaseTimeToLive(id, { keys: true });
-      if (lease.ttlSeconds < 0) return undefined;
-      return { ttlSeconds: lease.grantedTtlSeconds, hasKeys: lease.keys.length > 0 };
-    },
+    leaseTtl: async (id) => (await client.leaseTimeToLive(id)).grantedTtlSeconds,
+    hasLeaseKeys: async (id) => (await client.leaseTimeToLive(id, { keys: true })).keys.length > 0,
     grantLease: (id, ttlSeconds) => client.grantLease(ttlSeconds, { id }),
     renewLease: async (id) => (await client.keepAliveLease(id)).ttlSeconds,
     revokeLease: (id) => client.revokeLease(id),
   };
+}
+
+/** Downloads from the member that has just served a linearizable read, and so lacks no write. */
+async function download(client: Client, onChunk: (chunk: Buffer) => void): Promise<void> {
+  const { nodeId } = await client.range(FIRST_KEY, { countOnly: true });
+  const node = (await surveyNodes(client)).find(({ status }) => status?.nodeId === nodeId);
+  if (node === undefined) throw new UnavailableError(`node ${nodeId} does not respond`);
+  await saveDatabase(createSystemClock(), memberIdOf, (format) =>
+    client.snapshot(async (chunk) => onChunk(chunk), { endpoint: node.endpoint, format }),
+  );
 }
 
 async function* follow(
@@ -50,7 +68,8 @@ async function* follow(
   for await (const { events } of watcher) yield events;
 }
 
-function operationOf(write: Write): Operation {
+/** Encodes a write as a transaction operation. */
+export function operationOf(write: Write): Operation {
   switch (write.kind) {
     case 'put': {
       const { key, value, lease } = write.pair;

@@ -1,147 +1,222 @@
 /**
  * Replicates a source cluster into a destination that was restored from its snapshot. Each later
- * revision of the source is replayed as exactly one revision. As long as no other client writes to
- * the destination, keys, versions and revisions come out identical. An unexpected revision number
- * immediately reveals another writer.
+ * revision of the source is replayed as exactly one revision, so keys, versions and revisions come
+ * out identical.
+ *
+ * New revisions come from a watch (feed.ts). Those that the watch has missed come from a snapshot,
+ * because etcd loads all that a watch from an old revision needs into memory at once.
  */
 
-import { setTimeout as wait } from 'node:timers/promises';
-import { WatchError } from '../../../../include/client.ts';
-import { groupByRevision } from '../transfer/mirror.ts';
-import { isUnavailable, retryTransient } from '../transfer/retry.ts';
-import { withBackgroundTask } from './background-task.ts';
-import { Lag } from './lag.ts';
-import type { LeaseMirror } from './leases.ts';
-import {
-  cannotFollow,
-  foreignWrite,
-  numberOf,
-  type Revision,
-  RevisionWriter,
-} from './revision-writer.ts';
-import type { Side } from './side.ts';
+import { EventKind } from '../../../../include/kvstore.ts';
+import { CommandError, ExitCode } from '../../line/errors.ts';
+import type { CopyWriter } from './copy.ts';
+import { Feed } from './feed.ts';
+import type { Image } from './image.ts';
+import { Lag, lagText } from './lag.ts';
+import { LeaseMirror } from './leases.ts';
+import { missedRevisions } from './missed-revisions.ts';
+import { RevisionWriter } from './revision-writer.ts';
+import { cannotFollow, numberOf, type Revision, type Side, type Writer } from './side.ts';
+import type { Task } from './task.ts';
+import { type Agreement, checkOrder, compareImages, withImage } from './verify.ts';
 
-/** Polling intervals for progress, in milliseconds: while following, and during the cutover. */
-const POLL_MS = 1_000;
-const CUTOVER_POLL_MS = 50;
+/** The most revisions that a watch starts behind. Each can be as large as one request. */
+export const WATCH_BACKLOG_MAX = 16;
 
-/** The clusters and callbacks of a migration. */
-export type MigrationOptions = {
-  readonly source: Side;
-  readonly destination: Side;
-  readonly leases: LeaseMirror;
-  /** Called once when a transient failure starts, and once when it ends. */
-  readonly onWarning: (text: string) => void;
-  /** Called periodically with the destination's lag. */
-  readonly onLag: (lag: Lag) => void;
-};
+/** The most snapshots in a row that replace a watch which could not keep up. */
+const SNAPSHOTS_MAX = 3;
 
-/** Replays the source's revisions at the destination. */
+/** Revisions that are handed to the writer at once. */
+const WRITE_REVISIONS_MAX = 256;
+
+/** Replays the source's revisions at the destination. Call one method at a time. */
 export class Migration {
-  readonly #options: MigrationOptions;
-  readonly #writer: RevisionWriter;
-  readonly #lag = new Lag();
+  readonly #task: Task;
+  readonly #source: Side;
+  readonly #destination: Side;
+  readonly #copy: CopyWriter | undefined;
+  readonly #writer: Writer;
+  readonly #leases: LeaseMirror;
+  readonly #lag: Lag = new Lag();
+  #feed: Feed | undefined;
+  /** Whether the feed began behind the source, and has yet to deliver those revisions. */
+  #hasBacklog = false;
+  #snapshotCount = 0;
+  #compactRevision = 1;
+  #keyCount = 0;
 
-  constructor(options: MigrationOptions) {
-    this.#options = options;
-    this.#writer = new RevisionWriter(options.destination);
+  /** @param copy the destination's writer, unless the destination is an ordinary cluster */
+  constructor(task: Task, source: Side, destination: Side, copy: CopyWriter | undefined) {
+    this.#task = task;
+    this.#source = source;
+    this.#destination = destination;
+    this.#copy = copy;
+    this.#writer = copy ?? new RevisionWriter(destination);
+    this.#leases = new LeaseMirror(source, this.#writer);
+    task.signal.addEventListener('abort', () => this.#feed?.close());
   }
 
-  /** The destination's current revision. */
-  get revision(): number {
-    return this.#writer.revision;
+  /** The destination's revision, and the keys that the source had then. */
+  get position(): Agreement {
+    return { revision: this.#writer.revision, keyCount: this.#keyCount };
   }
 
-  /** Reads and validates the destination's revision. Must be called before `follow`. */
-  async begin(signal: AbortSignal): Promise<void> {
-    await this.#retry('destination', signal, () => this.#writer.refreshRevision());
-    checkOrder(await this.#retry('source', signal, (side) => side.revision()), this.revision);
-  }
-
-  /**
-   * Replicates the source. After `cutover` aborts, resolves once the destination has reached the
-   * revision that the source had at that point.
-   */
-  async follow(cutover: AbortSignal, signal: AbortSignal): Promise<void> {
-    await withBackgroundTask(
-      signal,
-      (inner) => this.#replayAll(inner),
-      (inner) => this.#untilEqual(cutover, inner),
-    );
-  }
-
-  async #untilEqual(cutover: AbortSignal, signal: AbortSignal): Promise<void> {
-    for (;;) {
-      const isLast = cutover.aborted;
-      const target = await this.#retry('source', signal, (side) => side.revision());
-      do {
-        this.#lag.sample(target, this.revision);
-        this.#options.onLag(this.#lag);
-        if (isLast && this.revision >= target) return;
-        const awaited = isLast ? signal : AbortSignal.any([signal, cutover]);
-        const pause = wait(isLast ? CUTOVER_POLL_MS : POLL_MS, undefined, { signal: awaited });
-        await pause.catch(() => {}); // the next line checks for abort
-        signal.throwIfAborted();
-      } while (isLast);
+  /** Refuses a destination that has diverged, catches up with a snapshot, and compares with it. */
+  async begin(): Promise<void> {
+    const [task, destination] = [this.#task, this.#destination];
+    if (this.#copy === undefined) {
+      const ids = await task.retry('the destination', destination.leases);
+      this.#leases.adopt(ids.map((id) => [id, 0]));
+      this.#leases.keepAlive(destination.renewLease, task.signal).catch((why) => task.stop(why));
     }
+    await this.#synchronize({ checksBefore: true, checksAfter: true });
   }
 
-  /** Watches the source from the destination's revision and replays changes until aborted. */
-  async #replayAll(signal: AbortSignal): Promise<void> {
-    for (;;) {
-      try {
-        for await (const events of this.#options.source.changes(this.revision + 1, signal)) {
-          await this.#replay(groupByRevision(events), signal);
-        }
-      } catch (error) {
-        signal.throwIfAborted();
-        if (error instanceof WatchError) {
-          const { compactRevision } = error;
-          throw cannotFollow(
-            `the source has compacted its history before revision ${compactRevision}`,
-          );
-        }
-        if (!isUnavailable(error)) throw error;
+  /** Catches up with a new snapshot, and compares with it. */
+  compareAgain(): Promise<void> {
+    return this.#synchronize({ checksBefore: false, checksAfter: true });
+  }
+
+  /** Replays every revision that the source has now. */
+  async catchUp(): Promise<void> {
+    const target = await this.#sourceRevision();
+    this.#lag.sample(target, this.#writer.revision);
+    do {
+      if (this.#feed?.isExhausted() !== false) await this.#resume();
+      else if (this.#writer.revision < target) await this.#replayFeed(this.#feed);
+      this.#lag.sample(target, this.#writer.revision);
+      this.#task.report('', lagText(this.#lag, this.#writer.revision));
+    } while (this.#writer.revision < target);
+  }
+
+  /** Catches up, and also copies what no watch reports: leases without keys, and compactions. */
+  async reconcile(): Promise<void> {
+    // The list comes first, so the keys of the leases that it lacks are gone after catching up.
+    const ids = await this.#task.retry('the source', this.#source.leases);
+    await this.catchUp();
+    await this.#task.retry('a cluster', async () => {
+      await this.#leases.match(new Map(ids.map((id) => [id, 0])));
+      if (this.#copy !== undefined) await this.#followCompaction(this.#copy);
+    });
+  }
+
+  async #sourceRevision(): Promise<number> {
+    const revision = await this.#task.retry('the source', this.#source.revision);
+    checkOrder(revision, this.#writer.revision);
+    return revision;
+  }
+
+  async #replayFeed(feed: Feed): Promise<void> {
+    const revisions = await feed.take();
+    if (revisions.length === 0) return;
+    this.#hasBacklog = false;
+    await this.#replay(revisions);
+    if (!feed.hasOverflowed) this.#snapshotCount = 0;
+  }
+
+  /** Replaces a feed that has ended. A watch that failed with a backlog is not tried again. */
+  async #resume(): Promise<void> {
+    this.#feed?.throwIfRejected();
+    const { revision } = this.#writer;
+    const isLost = await this.#task.retry('the source', () => this.#source.isCompacted(revision));
+    const backlog = (await this.#sourceRevision()) - revision;
+    if (!isLost && backlog <= (this.#hasBacklog ? 0 : WATCH_BACKLOG_MAX)) {
+      this.#watchAfter(revision);
+      this.#hasBacklog = backlog > 0;
+      return;
+    }
+    if (this.#snapshotCount === SNAPSHOTS_MAX) {
+      const what = `the watch on the source fell behind again after ${SNAPSHOTS_MAX} snapshots`;
+      const remedy = "check the network and the destination's speed, and run migrate again";
+      throw new CommandError(ExitCode.Error, `${what}: ${remedy}`);
+    }
+    this.#snapshotCount += 1;
+    await this.#synchronize({ checksBefore: false, checksAfter: false });
+  }
+
+  #watchAfter(revision: number): void {
+    this.#task.signal.throwIfAborted();
+    this.#feed?.close();
+    this.#feed = new Feed(this.#source, revision + 1);
+    this.#hasBacklog = false;
+  }
+
+  /** Starts a new feed, and replays what came before it from a snapshot. */
+  async #synchronize(plan: { checksBefore: boolean; checksAfter: boolean }): Promise<void> {
+    const [task, copy] = [this.#task, this.#copy];
+    this.#watchAfter(await this.#sourceRevision());
+    await withImage(task, 'the source', this.#source, async (image) => {
+      this.#feed?.throwIfRejected();
+      const isChecked = plan.checksBefore || image.compactRevision > this.#writer.revision;
+      const vanished = isChecked ? await this.#compare(image, false) : [];
+      if (copy !== undefined) copy.compactedUpTo = image.compactRevision;
+      for await (const revisions of missedRevisions(image, this.#writer.revision, vanished)) {
+        await this.#replay(revisions);
+        task.report(`catching up to revision ${image.revision}: `, `at ${this.#writer.revision}`);
       }
-      // The watch has ended. Restart it once the source is available.
-      await this.#retry('source', signal, (side) => side.revision());
+      await task.retry('the destination', async () => {
+        await copy?.skipTo(image.compactRevision);
+        await this.#leases.match(image.leases());
+      });
+      if (!isChecked && !plan.checksAfter) return;
+      await this.#compare(image, true);
+      if (this.#writer.revision < image.revision) throw this.#skipped(image.revision);
+    });
+  }
+
+  /** Compares the destination with an image of the source. Returns the keys that have vanished. */
+  #compare(image: Image, coversLeases: boolean): Promise<readonly Buffer[]> {
+    return withImage(this.#task, 'the destination', this.#destination, async (own) => {
+      const isCopy = this.#copy !== undefined;
+      if (!isCopy && image.compactRevision > own.revision) {
+        const what = 'the source has compacted its history before revision';
+        throw cannotFollow(`${what} ${image.compactRevision}`);
+      }
+      const { keyCount, vanished } = await compareImages(this.#task, image, own, {
+        coversLeases,
+        isCopy,
+      });
+      this.#writer.revision = own.revision;
+      this.#keyCount = keyCount;
+      this.#leases.adopt(own.leases());
+      return vanished;
+    });
+  }
+
+  async #replay(revisions: readonly Revision[]): Promise<void> {
+    const [task, writer] = [this.#task, this.#writer];
+    const left = revisions.filter((events) => numberOf(events) > writer.revision);
+    for (let start = 0; start < left.length; start += WRITE_REVISIONS_MAX) {
+      const batch = left.slice(start, start + WRITE_REVISIONS_MAX);
+      let last = writer.revision;
+      for (const number of batch.map(numberOf)) {
+        if (number > Math.max(last, this.#copy?.compactedUpTo ?? 0) + 1)
+          throw this.#skipped(number);
+        last = number;
+      }
+      const events = batch.flat();
+      const leases = new Set(events.map(({ kv }) => kv.lease));
+      await task.retry('a cluster', () => this.#leases.ensure(leases));
+      while (writer.revision < last) await task.retry('the destination', () => writer.write(batch));
+      for (const { kind, kv } of events)
+        this.#keyCount += kind === EventKind.Delete ? -1 : Number(kv.version === 1);
     }
   }
 
-  async #replay(revisions: readonly Revision[], signal: AbortSignal): Promise<void> {
-    const start = this.revision;
-    for (const [slot, events] of revisions.entries()) {
-      const [before, number] = [start + slot, numberOf(events)];
-      if (number === before + 1) continue;
-      throw cannotFollow(`the source skipped from revision ${before} to ${number}`);
-    }
-    const last = start + revisions.length;
-    const leases = new Set(revisions.flat().map(({ kv }) => kv.lease));
-    leases.delete(0n);
-    const { leases: mirror } = this.#options;
-    await this.#retry('destination', signal, () => mirror.ensure([...leases], last));
-    while (this.revision < last) {
-      await this.#retry('destination', signal, () => this.#writer.write(revisions));
-    }
-    if (this.revision > last) throw foreignWrite(last, this.revision);
+  #skipped(revision: number): CommandError {
+    return cannotFollow(`the source skipped a revision before ${revision}`);
   }
 
-  #retry<T>(
-    serverName: 'source' | 'destination',
-    signal: AbortSignal,
-    attempt: (side: Side) => Promise<T>,
-  ): Promise<T> {
-    const { onWarning, [serverName]: side } = this.#options;
-    return retryTransient({ serverName: `the ${serverName}`, signal, onWarning }, () =>
-      attempt(side),
-    );
+  /** etcd does not report its compact revision, so this searches for the oldest readable one. */
+  async #followCompaction(copy: CopyWriter): Promise<void> {
+    let [compacted, readable] = [this.#compactRevision, copy.revision];
+    if (!(await this.#source.isCompacted(compacted))) return;
+    while (readable - compacted > 1) {
+      const middle = Math.floor((compacted + readable) / 2);
+      if (await this.#source.isCompacted(middle)) compacted = middle;
+      else readable = middle;
+    }
+    await copy.compact(readable);
+    this.#compactRevision = readable;
   }
-}
-
-/** Throws if the destination is ahead: it has another origin or another writer. */
-export function checkOrder(sourceRevision: number, revision: number): void {
-  if (revision <= sourceRevision) return;
-  throw cannotFollow(
-    `the destination is at revision ${revision}, ahead of the source at ${sourceRevision}`,
-  );
 }

@@ -1,5 +1,5 @@
 /**
- * Writes the source's revisions to the destination.
+ * Writes the source's revisions to a destination that is an ordinary, writable cluster.
  *
  * Writes are pipelined if the destination applies them in the order sent. Each transaction is
  * guarded by comparisons ("ties"). It does nothing unless the last key of the preceding revision
@@ -8,11 +8,19 @@
  */
 
 import { ERRORS, ErrorCode } from '../../../../include/errors.ts';
-import { EventKind, TXN_OPS_MAX, type WatchEvent } from '../../../../include/kvstore.ts';
+import { EventKind, TXN_OPS_MAX } from '../../../../include/kvstore.ts';
 import { messageOf } from '../../../base/errors.ts';
 import { CommandError, ExitCode } from '../../line/errors.ts';
-import { replayOf, replayWritesMax } from './replay.ts';
-import type { Guard, Side, Write } from './side.ts';
+import { replayOf, tooManyWrites } from './replay.ts';
+import {
+  cannotFollow,
+  type Guard,
+  numberOf,
+  type Revision,
+  type Side,
+  type Write,
+  type Writer,
+} from './side.ts';
 
 /** Maximum bytes of keys and values in flight, unless a single revision is larger. */
 const IN_FLIGHT_BYTES_MAX = 1024 * 1024;
@@ -20,30 +28,19 @@ const IN_FLIGHT_BYTES_MAX = 1024 * 1024;
 /** The text by which both etcd and kvorum reject a transaction above their --max-txn-ops. */
 const TOO_MANY_OPERATIONS = ERRORS.get(ErrorCode.TooManyOperations)!.text;
 
-/** All events of one revision. */
-export type Revision = readonly WatchEvent[];
-
-/** The remedy when the destination can no longer converge with the source. */
-const REMEDY = 'restore a new snapshot of the source and run migrate again';
-
-/** Builds the error for a migration that cannot continue, including the remedy. */
-export function cannotFollow(reason: string): CommandError {
-  return new CommandError(ExitCode.Error, `${reason}: ${REMEDY}`);
-}
-
 /** Builds the error for an unexpected revision: another writer, or an expired lease. */
-export function foreignWrite(expected: number, found: number): CommandError {
+function foreignWrite(expected: number, found: number): CommandError {
   const what = `the destination is at revision ${found} instead of ${expected}`;
-  return cannotFollow(`${what}, so another client is writing to it`);
+  return cannotFollow(`${what}, so another client is writing to it or a lease has expired`);
 }
 
 /** Writes revisions to the destination in order, each exactly once. */
-export class RevisionWriter {
+export class RevisionWriter implements Writer {
   /** The destination's last known revision. */
   revision = 0;
   readonly #side: Side;
   /** True if the destination may be ahead of `revision`. */
-  #isStale = true;
+  #isStale = false;
   /** The destination's --max-txn-ops, as far as its rejections have shown it. */
   #operationsMax: number = TXN_OPS_MAX;
 
@@ -51,18 +48,18 @@ export class RevisionWriter {
     this.#side = side;
   }
 
-  /** Reads the destination's revision unless it is already known. */
-  async refreshRevision(): Promise<void> {
-    if (this.#isStale) this.revision = await this.#side.revision();
-    this.#isStale = false;
+  async setLease(id: bigint, ttlSeconds: number): Promise<void> {
+    if ((await this.#side.renewLease(id)) <= 0) await this.#side.grantLease(id, ttlSeconds);
   }
 
-  /**
-   * Tries to write the first of these revisions that the destination lacks, and some after it. The
-   * caller repeats the call with the same revisions until the destination has them all.
-   */
+  async dropLease(id: bigint): Promise<boolean> {
+    if (await this.#side.hasLeaseKeys(id)) return false;
+    if ((await this.#side.renewLease(id)) > 0) await this.#side.revokeLease(id);
+    return true;
+  }
+
   async write(revisions: readonly Revision[]): Promise<void> {
-    await this.refreshRevision();
+    if (this.#isStale) await this.#recover(revisions);
     const left = revisions.filter((events) => numberOf(events) > this.revision);
     const count = countPipelined(left, this.#side.writesInFlightMax, this.#operationsMax);
     const pipelined = left.slice(0, count);
@@ -73,7 +70,7 @@ export class RevisionWriter {
         return this.#side.write(writes[slot] ?? [], guardsOf(events, pipelined[slot - 1]));
       }),
     );
-    for (const result of results) {
+    for (const [slot, result] of results.entries()) {
       if (result.status === 'rejected') {
         const isTooLong = messageOf(result.reason).includes(TOO_MANY_OPERATIONS);
         if (!isTooLong || this.#operationsMax === 1) throw result.reason;
@@ -82,6 +79,8 @@ export class RevisionWriter {
         return;
       }
       const { succeeded, revision } = result.value;
+      if (!succeeded && slot === 0 && revision === this.revision)
+        throw cannotFollow(`the destination lacks a key that revision ${revision + 1} deletes`);
       if (!succeeded) return; // a guard failed; the next call rereads the revision
       if (revision !== this.revision + 1) throw foreignWrite(this.revision + 1, revision);
       this.revision = revision;
@@ -89,20 +88,30 @@ export class RevisionWriter {
     this.#isStale = false;
   }
 
+  /** Finds out which writes took effect. A revision counts only if it has the source's changes. */
+  async #recover(revisions: readonly Revision[]): Promise<void> {
+    const found = await this.#side.revision();
+    for (const events of revisions) {
+      const number = numberOf(events);
+      if (number <= this.revision || number > found) continue;
+      const { kind, kv } = events.at(-1)!;
+      const own = await this.#side.get(kv.key, number);
+      const isPut = own?.modRevision === number && own.value.equals(kv.value);
+      if (kind === EventKind.Put ? !isPut : own !== undefined) break;
+      this.revision = number;
+    }
+    if (found !== this.revision) throw foreignWrite(this.revision, found);
+    this.#isStale = false;
+  }
+
   async #writesOf(events: Revision): Promise<readonly Write[]> {
     const writes = await replayOf(events, this.#side.countKeys, this.#operationsMax);
     if (writes !== undefined) return writes;
-    const limit = replayWritesMax(this.#operationsMax);
-    const what = `revision ${numberOf(events)} exceeds the limit of ${limit} writes`;
+    const what = tooManyWrites(numberOf(events), this.#operationsMax);
     if (this.#operationsMax === TXN_OPS_MAX) throw cannotFollow(what);
     const remedy = 'raise --max-txn-ops on the destination, and run migrate again';
     throw new CommandError(ExitCode.Error, `${what}: ${remedy}`);
   }
-}
-
-/** Returns the revision number of a group of events. */
-export function numberOf(events: Revision): number {
-  return events[0]?.kv.modRevision ?? 0;
 }
 
 /** Returns how many of the leading revisions can be in flight together. */

@@ -1,103 +1,165 @@
-/** Runs a migration from its start to the final comparison, and reports its progress. */
+/** The procedures of `kvorum migrate`: following a source, cutting over, and giving that up. */
 
-import { ProgressLine } from '../../terminal/progress-line.ts';
-import type { Terminal } from '../../terminal/terminal.ts';
-import { retryTransient } from '../transfer/retry.ts';
-import { withBackgroundTask } from './background-task.ts';
-import { type Comparison, compareSides, type ReadPage } from './compare.ts';
-import { lagText } from './lag.ts';
-import { LeaseMirror } from './leases.ts';
-import { checkOrder, Migration } from './migration.ts';
+import { setTimeout as wait } from 'node:timers/promises';
+import type { OperatorClient } from '../../../../include/client.ts';
+import { CopyAction, CopyPhase } from '../../../../include/kvstore.ts';
+import { messageOf } from '../../../base/errors.ts';
+import { CommandError, ExitCode } from '../../line/errors.ts';
+import { CopyWriter, claimCopy } from './copy.ts';
+import type { EtcdChannel } from './etcd-channel.ts';
+import { createEtcdSide } from './etcd-side.ts';
+import { Fence, readAuthVersion, refuseV2Keys } from './fence.ts';
+import { createKvorumSide } from './kvorum-side.ts';
+import { Migration } from './migration.ts';
 import type { Side } from './side.ts';
+import type { Task } from './task.ts';
+import { type Agreement, verify } from './verify.ts';
 
-/** Interval between progress lines when stderr is not a TTY, in milliseconds. */
-const REPORT_MS = 30_000;
+/** Milliseconds between two rounds of replaying. */
+const ROUND_MS = 250;
 
-/** The result of a migration or a verification. */
-export type Outcome = Comparison & {
-  /** The revision that was compared. */
-  readonly revision: number;
-  /** The source's revision after the comparison. */
-  readonly sourceRevision: number;
+/** Milliseconds between two comparisons of the clusters' leases and compactions. */
+const RECONCILE_MS = 5_000;
+
+/** The source is fenced once catching up takes less than this many milliseconds. */
+const FENCE_LAG_MS_MAX = 500;
+
+const MANUAL_ABORT =
+  'if no client has written to kvorum, stop all its members and run `etcdctl alarm disarm`';
+
+/** The two clusters of a migration. */
+export type Clusters = {
+  readonly client: OperatorClient;
+  readonly channel: EtcdChannel;
+  readonly isFromEtcd: boolean;
 };
 
-/** Migrates one cluster to another and verifies the result. */
-export class MigrationRunner {
-  readonly #terminal: Terminal;
-  readonly #source: Side;
-  readonly #destination: Side;
-  readonly #line: ProgressLine;
-  #reportedMs = Number.NEGATIVE_INFINITY;
+/** What a procedure prints on stdout, and the error that follows it. */
+export type Outcome = { readonly text: string; readonly problem?: string };
 
-  constructor(terminal: Terminal, source: Side, destination: Side) {
-    this.#terminal = terminal;
-    this.#source = source;
-    this.#destination = destination;
-    this.#line = new ProgressLine(terminal);
+/** Compares the clusters without replicating. */
+export async function compareOnly(task: Task, clusters: Clusters): Promise<Outcome> {
+  const { isCopy = false } = await task.retry('a cluster', () => clusters.client.status());
+  return { text: describe(await verify(task, ...sidesOf(clusters), isCopy)) };
+}
+
+/** Replicates until `finish` aborts, and then catches up. Changes nothing in the source. */
+export async function follow(
+  task: Task,
+  clusters: Clusters,
+  finish: AbortSignal,
+): Promise<Outcome> {
+  const { client, isFromEtcd } = clusters;
+  const claim = isFromEtcd
+    ? await task.retry('the destination', () => claimCopy(client, CopyAction.Claim))
+    : undefined;
+  const copy = claim?.phase === CopyPhase.Following ? new CopyWriter(client, claim) : undefined;
+  const [source, destination] = sidesOf(clusters);
+  const migration = new Migration(task, source, destination, copy);
+  const follows = !finish.aborted;
+  await migration.begin();
+  if (follows) task.log(describe(migration.position));
+  for (let dueMs = 0; !finish.aborted; await wait(ROUND_MS)) {
+    const isDue = performance.now() >= dueMs;
+    await (isDue ? migration.reconcile() : migration.catchUp());
+    if (isDue) dueMs = performance.now() + RECONCILE_MS;
   }
+  // A copy checks each revision as it applies it. Any other cluster may have had other writers.
+  if (copy !== undefined) await migration.reconcile();
+  else if (follows) await migration.compareAgain();
+  const text = describe(migration.position);
+  const latest = await task.retry('the source', source.revision);
+  if (copy !== undefined || latest === migration.position.revision) return { text };
+  const what = `the source has advanced to revision ${latest}, by a write or an expired lease`;
+  const other = isFromEtcd ? 'restore with --copy and use --cutover' : 'move a snapshot instead';
+  return { text, problem: `${what}: stop all writers and run this command again, or ${other}` };
+}
 
-  /**
-   * Replicates until `cutover` aborts, catches up to the source's last revision, and compares the
-   * clusters. If `signal` aborts, rejects with its reason.
-   */
-  async run(cutover: AbortSignal, signal: AbortSignal): Promise<Outcome> {
-    const leases = new LeaseMirror(this.#source, this.#destination);
-    const migration = new Migration({
-      source: this.#source,
-      destination: this.#destination,
-      leases,
-      onWarning: this.#warn,
-      onLag: (lag) => this.#report(lagText(lag, migration.revision)),
-    });
-    await migration.begin(signal);
-    return withBackgroundTask(
-      signal,
-      (inner) => leases.maintain(inner, () => migration.revision),
-      async (inner) => {
-        await migration.follow(cutover, inner);
-        const outcome = await this.#compare(migration.revision, inner);
-        await this.#retry('a cluster', inner, () => leases.compare(migration.revision));
-        return outcome;
-      },
-    ).finally(() => this.#line.clear());
+/** Compares the copy with etcd, fences etcd, replays the rest, and lets the copy accept writes. */
+export async function cutOver(
+  task: Task,
+  clusters: Clusters,
+  options: { readonly abortCommand: string; readonly discardsV2Keys: boolean },
+): Promise<Outcome> {
+  const { client, channel } = clusters;
+  const claim = await task.retry('the destination', () => claimCopy(client, CopyAction.Claim));
+  if (claim === undefined) {
+    const remedy = 'restore a snapshot of etcd with `kvorum snapshot restore --copy`';
+    throw new CommandError(ExitCode.Error, `the destination is not a read-only copy: ${remedy}`);
   }
-
-  /** Compares the clusters at the destination's revision without replicating. */
-  async verify(signal: AbortSignal): Promise<Outcome> {
-    const revision = await this.#destination.revision();
-    checkOrder(await this.#source.revision(), revision);
-    return this.#compare(revision, signal).finally(() => this.#line.clear());
-  }
-
-  async #compare(revision: number, signal: AbortSignal): Promise<Outcome> {
-    const withRetries =
-      (serverName: string, { readPage }: Side): ReadPage =>
-      (start, at) =>
-        this.#retry(serverName, signal, () => readPage(start, at));
-    const comparison = await compareSides(
-      withRetries('the source', this.#source),
-      withRetries('the destination', this.#destination),
-      revision,
-      (keyCount) => this.#report(`comparing at revision ${revision}: ${keyCount} keys`),
-    );
-    const sourceRevision = await this.#retry('the source', signal, this.#source.revision);
-    return { ...comparison, revision, sourceRevision };
-  }
-
-  #retry<T>(serverName: string, signal: AbortSignal, attempt: () => Promise<T>): Promise<T> {
-    return retryTransient({ serverName, signal, onWarning: this.#warn }, attempt);
-  }
-
-  readonly #warn = (text: string): void => {
-    this.#line.clear();
-    this.#terminal.writeError(`${text}\n`);
+  const done = 'cutover complete: stop etcd before any client writes to kvorum';
+  if (claim.phase !== CopyPhase.Following) return { text: done };
+  task.log(`To give this cutover up, run: ${options.abortCommand}`);
+  const fence = new Fence(channel, claim);
+  const inspect = async (): Promise<string> => {
+    if (!options.discardsV2Keys) await refuseV2Keys(channel);
+    return readAuthVersion(channel);
   };
-
-  /** Redraws the progress line on a TTY, and otherwise prints it every REPORT_MS. */
-  #report(text: string): void {
-    const nowMs = performance.now();
-    if (!this.#line.isTty && nowMs - this.#reportedMs < REPORT_MS) return;
-    this.#reportedMs = nowMs;
-    this.#line.show(text);
+  let isFenced = (await task.retry('the source', () => fence.list())).length > 0;
+  try {
+    const authVersion = await task.retry('the source', inspect);
+    const copy = new CopyWriter(client, claim);
+    const migration = new Migration(task, ...sidesOf(clusters), copy);
+    const reconcile = async (): Promise<void> => {
+      await migration.reconcile();
+      if ((await task.retry('the source', inspect)) === authVersion) return;
+      const what = "etcd's users or roles have changed since the comparison";
+      throw new CommandError(ExitCode.Error, `${what}: run this command again`);
+    };
+    await migration.begin();
+    task.log(describe(migration.position));
+    await reconcile();
+    await closeIn(migration);
+    task.log('fencing etcd');
+    isFenced = true;
+    await task.retry('the source', () => fence.raise());
+    task.log('etcd is fenced: replaying the rest');
+    await reconcile();
+    await task.retry('the source', () => fence.confirm());
+    const { revision, keyCount } = migration.position;
+    task.log('promoting the copy');
+    await task.retry('the destination', () => copy.promote(revision, keyCount));
+    return { text: `${describe(migration.position)}\n${done}` };
+  } catch (error) {
+    if (isFenced) task.log(`etcd may be fenced. Run this again, or: ${options.abortCommand}`);
+    throw error;
   }
+}
+
+/** Catches up until little is left. A destination that is too slow overflows the feed and fails. */
+async function closeIn(migration: Migration): Promise<void> {
+  for (let lastMs = Number.POSITIVE_INFINITY; lastMs > FENCE_LAG_MS_MAX; ) {
+    const [startMs, { revision }] = [performance.now(), migration.position];
+    await migration.catchUp();
+    lastMs = migration.position.revision === revision ? 0 : performance.now() - startMs;
+  }
+}
+
+/** Makes sure that the copy is read-only and stays so, and only then lifts etcd's fence. */
+export async function abortCutover(task: Task, { client, channel }: Clusters): Promise<Outcome> {
+  const refusal = (what: string): CommandError => new CommandError(ExitCode.Error, what);
+  const claim = await task
+    .retry('the destination', () => claimCopy(client, CopyAction.Demote))
+    .catch((error: unknown) => {
+      throw task.signal.aborted ? error : refusal(`${messageOf(error)}: ${MANUAL_ABORT}`);
+    });
+  if (claim === undefined) throw refusal(`the destination is not a copy: ${MANUAL_ABORT}`);
+  if (claim.phase !== CopyPhase.Following) {
+    const what = "kvorum's keys, leases or users have changed since the cutover";
+    throw refusal(
+      `${what}: go back with \`kvorum snapshot save --format etcd\`, or ${MANUAL_ABORT}`,
+    );
+  }
+  task.log('kvorum is read-only: lifting the fence');
+  await task.retry('the source', () => new Fence(channel, claim).liftEarlier());
+  return { text: 'cutover given up: etcd accepts writes, and kvorum is a read-only copy' };
+}
+
+function sidesOf({ client, channel, isFromEtcd }: Clusters): [source: Side, destination: Side] {
+  const [etcd, kvorum] = [createEtcdSide(channel), createKvorumSide(client)];
+  return isFromEtcd ? [etcd, kvorum] : [kvorum, etcd];
+}
+
+function describe({ revision, keyCount }: Agreement): string {
+  return `equal at revision ${revision}: ${keyCount} keys`;
 }

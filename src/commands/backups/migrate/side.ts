@@ -4,6 +4,7 @@
  */
 
 import type { KeyValue, WatchEvent } from '../../../../include/kvstore.ts';
+import { CommandError, ExitCode } from '../../line/errors.ts';
 
 /** A write operation. A group is a nested transaction. */
 export type Write =
@@ -26,14 +27,16 @@ export type TxnOutcome = {
   readonly revision: number;
 };
 
-/** A page of pairs in key order, and whether more follow. */
-export type SidePage = { readonly kvs: readonly KeyValue[]; readonly more: boolean };
-
-/** The state of a lease. */
-export type SideLease = {
-  /** The granted TTL. */
-  readonly ttlSeconds: number;
-  readonly hasKeys: boolean;
+/** The leases of a cluster. */
+export type SideLeases = {
+  readonly leases: () => Promise<readonly bigint[]>;
+  /** Returns a lease's granted TTL in seconds, or 0 if it does not exist. */
+  readonly leaseTtl: (id: bigint) => Promise<number>;
+  readonly hasLeaseKeys: (id: bigint) => Promise<boolean>;
+  readonly grantLease: (id: bigint, ttlSeconds: number) => Promise<unknown>;
+  /** Renews a lease. Returns its TTL in seconds, or 0 if it does not exist. */
+  readonly renewLease: (id: bigint) => Promise<number>;
+  readonly revokeLease: (id: bigint) => Promise<unknown>;
 };
 
 /** The operations that a migration needs from a cluster. */
@@ -54,13 +57,45 @@ export type Side = {
   readonly writesInFlightMax: number;
   /** Counts the keys from `first` to `last`, inclusive. */
   readonly countKeys: (first: Buffer, last: Buffer) => Promise<number>;
-  /** Reads a page of pairs from `start` on, at the given revision. */
-  readonly readPage: (start: Buffer, revision: number) => Promise<SidePage>;
-  readonly leases: () => Promise<readonly bigint[]>;
-  /** Returns a lease's state, or undefined if it does not exist. */
-  readonly findLease: (id: bigint) => Promise<SideLease | undefined>;
-  readonly grantLease: (id: bigint, ttlSeconds: number) => Promise<unknown>;
-  /** Renews a lease. Returns its TTL in seconds, or 0 if it does not exist. */
-  readonly renewLease: (id: bigint) => Promise<number>;
-  readonly revokeLease: (id: bigint) => Promise<unknown>;
+  readonly get: (key: Buffer, revision: number) => Promise<KeyValue | undefined>;
+  /** Returns whether a past revision can no longer be read. */
+  readonly isCompacted: (revision: number) => Promise<boolean>;
+  /** Streams a snapshot in etcd's format that has every acknowledged write. */
+  readonly snapshot: (onChunk: (chunk: Buffer) => void) => Promise<void>;
+} & SideLeases;
+
+/** All events of one revision. */
+export type Revision = readonly WatchEvent[];
+
+/** Changes the destination. */
+export type Writer = {
+  /** The destination's last known revision. */
+  revision: number;
+  /**
+   * Tries to write the first of these revisions that the destination lacks, and some after it. The
+   * caller repeats the call with the same revisions until the destination has them all.
+   */
+  readonly write: (revisions: readonly Revision[]) => Promise<void>;
+  readonly setLease: (id: bigint, ttlSeconds: number) => Promise<void>;
+  /** Removes a lease unless it has keys. Returns whether it is gone. */
+  readonly dropLease: (id: bigint) => Promise<boolean>;
 };
+
+/** The memory that an event takes besides its key and value. */
+const EVENT_BYTES = 512;
+
+/** Returns the revision number of a group of events. */
+export function numberOf(events: Revision): number {
+  return events[0]?.kv.modRevision ?? 0;
+}
+
+/** Estimates the memory that events take, in bytes. */
+export function sizeOf(events: readonly WatchEvent[]): number {
+  return events.reduce((sum, { kv }) => sum + kv.key.length + kv.value.length + EVENT_BYTES, 0);
+}
+
+/** Builds the error for a destination that can no longer converge with the source. */
+export function cannotFollow(reason: string): CommandError {
+  const remedy = 'restore a new snapshot of the source and run migrate again';
+  return new CommandError(ExitCode.Error, `${reason}: ${remedy}`);
+}

@@ -1,12 +1,11 @@
-/** Two clusters are compared key by key, with the same result for any page size. */
+/** Two clusters are compared key by key, at the destination's revision. */
 
 import t from 'tap';
-import type { KeyValue } from '../../../../include/kvstore.ts';
+import { EventKind, type KeyValue } from '../../../../include/kvstore.ts';
 import {
-  type Comparison,
-  compareSides,
+  compareKeys,
   DIFFERENCES_MAX,
-  type ReadPage,
+  type KeyHistory,
 } from '../../../../src/commands/backups/migrate/compare.ts';
 
 function pair(key: string, facts: Partial<KeyValue> = {}): KeyValue {
@@ -14,29 +13,17 @@ function pair(key: string, facts: Partial<KeyValue> = {}): KeyValue {
   return { key: Buffer.from(key), value: Buffer.from('v'), ...numbers, ...facts };
 }
 
-/** A cluster that tells so many pairs a page. */
-function pagesOf(pairs: readonly KeyValue[], pageSize: number): ReadPage {
-  return async (start) => {
-    const left = pairs.filter(({ key }) => Buffer.compare(start, key) <= 0);
-    return { kvs: left.slice(0, pageSize), more: left.length > pageSize };
-  };
+function historyOf(pairs: readonly KeyValue[], compactRevision = 0): KeyHistory {
+  async function* changes() {
+    for (const kv of pairs)
+      yield [{ kind: kv.version > 0 ? EventKind.Put : EventKind.Delete, kv, prevKv: undefined }];
+  }
+  return { revision: 3, compactRevision, changes };
 }
 
-/** Compares with every size of pages; all say the same. */
-async function compare(
-  ours: readonly KeyValue[],
-  theirs: readonly KeyValue[],
-): Promise<Comparison | undefined> {
-  const said = new Map<string, Comparison>();
-  for (const here of [1, 2, 3, 100]) {
-    for (const there of [1, 2, 100]) {
-      const pages = [pagesOf(ours, here), pagesOf(theirs, there)] as const;
-      const comparison = await compareSides(...pages, 3, () => {});
-      said.set(JSON.stringify(comparison), comparison);
-    }
-  }
-  t.equal(said.size, 1);
-  return [...said.values()][0];
+async function compare(ours: readonly KeyValue[], theirs: readonly KeyValue[]) {
+  const { keyCount, differences } = await compareKeys(historyOf(ours), historyOf(theirs), () => {});
+  return { keyCount, differences };
 }
 
 t.test('equal clusters have no difference', async (t) => {
@@ -53,7 +40,7 @@ t.test('differing fields and keys on only one side are reported', async (t) => {
     ...[pair('d'), pair('e'), pair('f'), pair('z')],
   ];
   t.strictSame(await compare(ours, theirs), {
-    keyCount: 5,
+    keyCount: 6,
     differences: [
       '"a": only in the source',
       '"b": different value',
@@ -69,3 +56,22 @@ t.test('the comparison stops at the maximum number of differences', async (t) =>
   const many = Array.from({ length: 100 }, (_, slot) => pair(String(slot).padStart(3, '0')));
   t.equal((await compare(many, []))?.differences.length, DIFFERENCES_MAX);
 });
+
+t.test('only the last change up to the revision counts', async (t) => {
+  const older = ['a', 'b'].map((key) => pair(key, { modRevision: 2, version: 1 }));
+  const ours = [...older, pair('a'), pair('b', { version: 0 }), pair('a', { modRevision: 4 })];
+  t.strictSame(await compare(ours, [pair('a')]), { keyCount: 1, differences: [] });
+});
+
+t.test(
+  'beyond a compaction, unchanged keys are compared and missing ones have vanished',
+  async (t) => {
+    const ours = historyOf(
+      [pair('a'), pair('b', { modRevision: 5 }), pair('c', { modRevision: 9 })],
+      7,
+    );
+    const theirs = historyOf([pair('a', { version: 1 }), pair('b'), pair('c'), pair('d')]);
+    const { differences, vanished } = await compareKeys(ours, theirs, () => {});
+    t.strictSame([differences, vanished.map(String)], [['"a": version 2 and 1'], ['c', 'd']]);
+  },
+);

@@ -22,6 +22,7 @@ class Destination {
   revision = 1;
   readonly log: string[] = [];
   readonly #keys: Map<string, number> = new Map();
+  readonly #history: Map<number, ReadonlyMap<string, number>> = new Map();
   readonly #fate: () => Fate;
 
   constructor(fate: () => Fate) {
@@ -29,18 +30,11 @@ class Destination {
   }
 
   get side(): Side {
-    const unused = () => Promise.reject(new Error('not asked for here'));
-    const leases = { leases: unused, findLease: unused, grantLease: unused, renewLease: unused };
-    return {
-      ...{
-        ...leases,
-        revokeLease: unused,
-        countKeys: unused,
-        readPage: unused,
-        writesInFlightMax: 8,
-      },
-      changes: () => {
-        throw new Error('not asked for here');
+    const used: Partial<Side> = {
+      writesInFlightMax: 8,
+      get: async (key, revision) => {
+        const modRevision = this.#history.get(revision)?.get(`${key}`);
+        return modRevision ? change(EventKind.Put, `${key}`, modRevision)[0]!.kv : undefined;
       },
       revision: async () => this.revision,
       write: async (writes, ties = []) => {
@@ -52,6 +46,7 @@ class Destination {
         return made;
       },
     };
+    return used as Side;
   }
 
   take(writes: readonly Write[], ties: readonly Guard[]): TxnOutcome {
@@ -67,6 +62,7 @@ class Destination {
       if (write.kind === 'delete') this.#keys.delete(`${write.key}`);
       this.log.push(`${this.revision} ${textOf(write)}`);
     }
+    this.#history.set(this.revision, new Map(this.#keys));
     return { succeeded: true, revision: this.revision };
   }
 }
@@ -75,6 +71,9 @@ function textOf(write: Write): string {
   if (write.kind === 'put') return `put ${write.pair.key}`;
   return write.kind === 'delete' ? `delete ${write.key}` : 'group';
 }
+
+const writerOf = ({ side }: Destination) =>
+  Object.assign(new RevisionWriter(side), { revision: 1 });
 
 /** A revision that changes one key. */
 function change(kind: EventKind, name: string, modRevision: number): WatchEvent[] {
@@ -95,7 +94,7 @@ t.test('each revision is applied once and in order despite lost or late writes',
       return change(kind, name, slot + 2);
     });
     const destination = new Destination(() => FATES[random.below(FATES.length)] ?? 'taken');
-    const writer = new RevisionWriter(destination.side);
+    const writer = writerOf(destination);
     while (writer.revision < 31) {
       await writer.write(revisions).catch((error: unknown) => {
         if (!isUnavailable(error)) throw error;
@@ -110,9 +109,25 @@ t.test('each revision is applied once and in order despite lost or late writes',
 
 t.test('another writer at the destination is detected', async (t) => {
   const destination = new Destination(() => 'taken');
-  const writer = new RevisionWriter(destination.side);
+  const writer = writerOf(destination);
   await writer.write([change(EventKind.Put, 'a', 2)]);
   destination.take([], []);
   const error = 'the destination is at revision 4 instead of 3, so another client is writing to it';
   await t.rejects(writer.write([change(EventKind.Put, 'a', 3)]), { message: error });
+});
+
+t.test("another writer's revision is not mistaken for a write without a response", async (t) => {
+  const destination = new Destination(() => 'lost');
+  const writer = writerOf(destination);
+  const revisions = [change(EventKind.Put, 'a', 2)];
+  await t.rejects(writer.write(revisions), { message: 'lost' });
+  destination.take([], []);
+  await t.rejects(writer.write(revisions), { message: 'is at revision 2 instead of 1' });
+});
+
+t.test('the deletion of a key that the destination lacks is an error', async (t) => {
+  const written = writerOf(new Destination(() => 'taken')).write([
+    change(EventKind.Delete, 'a', 2),
+  ]);
+  await t.rejects(written, { message: 'lacks a key that revision 2 deletes' });
 });

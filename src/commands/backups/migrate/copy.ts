@@ -1,0 +1,122 @@
+/** Writes to a kvorum cluster that is a read-only copy (include/copy.ts). */
+
+import type { OperatorClient } from '../../../../include/client.ts';
+import {
+  COPY_CHANGES_MAX,
+  CopyAction,
+  type CopyOperation,
+  CopyPhase,
+  TXN_OPS_MAX,
+} from '../../../../include/kvstore.ts';
+import { type CopyReply, ErrorCode, FrameType, supports } from '../../../../include/rpc.ts';
+import { hasCode } from '../../../base/errors.ts';
+import { txnRequest } from '../../../client/requests/transactions.ts';
+import { CommandError, ExitCode } from '../../line/errors.ts';
+import { createKvorumSide, operationOf } from './kvorum-side.ts';
+import { replayOf, tooManyWrites } from './replay.ts';
+import { cannotFollow, numberOf, type Revision, sizeOf, type Writer } from './side.ts';
+
+/** Bytes of revisions in flight, unless a single one is larger. */
+const IN_FLIGHT_BYTES_MAX = 512 * 1024;
+
+/** Starts a new epoch if the cluster is a copy. Returns undefined if it never was one. */
+export async function claimCopy(
+  client: OperatorClient,
+  action: typeof CopyAction.Claim | typeof CopyAction.Demote,
+): Promise<CopyReply | undefined> {
+  if (!supports((await client.status()).clusterVersion, FrameType.Copy)) return undefined;
+  const reply = await client.copy({ action, epoch: 0 });
+  return reply.phase === CopyPhase.None ? undefined : reply;
+}
+
+/** The writer of one epoch. Every method is safe to repeat. */
+export class CopyWriter implements Writer {
+  revision: number;
+  /** The source's revisions up to this one may lack changes. */
+  compactedUpTo = 0;
+  readonly #client: OperatorClient;
+  readonly #epoch: number;
+
+  constructor(client: OperatorClient, { revision, epoch }: CopyReply) {
+    this.revision = revision;
+    this.#client = client;
+    this.#epoch = epoch;
+  }
+
+  async write(revisions: readonly Revision[]): Promise<void> {
+    const left = revisions.filter((events) => numberOf(events) > this.revision);
+    const [first] = left;
+    if (first === undefined) return;
+    if (numberOf(first) > this.compactedUpTo) await this.skipTo(this.compactedUpTo);
+    if (first.length > COPY_CHANGES_MAX) return this.#writeLarge(first);
+    const sent: Promise<void>[] = [];
+    let [after, sizeBytes] = [this.revision, 0];
+    for (const events of left) {
+      const revision = numberOf(events);
+      const isCompacted = revision <= this.compactedUpTo;
+      const isAfterGap = !isCompacted && after < this.compactedUpTo;
+      if (isAfterGap || events.length > COPY_CHANGES_MAX || sizeBytes > IN_FLIGHT_BYTES_MAX) break;
+      const changes = events.map(({ kv }) => kv);
+      sent.push(this.#send({ action: CopyAction.Replay, after, revision, isCompacted, changes }));
+      after = revision;
+      sizeBytes += sizeOf(events);
+    }
+    await Promise.allSettled(sent);
+    await Promise.all(sent);
+  }
+
+  /** Advances over revisions of which the source's compaction has left nothing. */
+  async skipTo(revision: number): Promise<void> {
+    const skip = { action: CopyAction.Replay, revision, isCompacted: true, changes: [] };
+    while (this.revision < revision) await this.#send({ ...skip, after: this.revision });
+  }
+
+  setLease(id: bigint, ttlSeconds: number): Promise<void> {
+    return this.#send({ action: CopyAction.SetLease, id, ttlSeconds });
+  }
+
+  async dropLease(id: bigint): Promise<boolean> {
+    try {
+      await this.#send({ action: CopyAction.DropLease, id });
+      return true;
+    } catch (error) {
+      if (hasCode(error, ErrorCode.CopyMismatch)) return false;
+      throw error;
+    }
+  }
+
+  compact(revision: number): Promise<void> {
+    return this.#send({ action: CopyAction.Compact, revision });
+  }
+
+  /** Lets the copy accept writes, if it has this revision and this many keys. */
+  promote(revision: number, keyCount: number): Promise<void> {
+    return this.#send({ action: CopyAction.Promote, revision, keyCount });
+  }
+
+  async #writeLarge(events: Revision): Promise<void> {
+    const after = numberOf(events) - 1;
+    await this.skipTo(after);
+    const side = createKvorumSide(this.#client);
+    const writes = await replayOf(events, side.countKeys, TXN_OPS_MAX);
+    if (writes !== undefined) {
+      const txn = txnRequest({ then: writes.map(operationOf) });
+      return this.#send({ action: CopyAction.ReplayTxn, after, txn });
+    }
+    // Deletions cannot be merged either if an attempt without a response has applied them.
+    this.revision = await side.revision();
+    if (this.revision === after) throw cannotFollow(tooManyWrites(after + 1, TXN_OPS_MAX));
+  }
+
+  async #send(operation: CopyOperation): Promise<void> {
+    try {
+      const { revision } = await this.#client.copy({ ...operation, epoch: this.#epoch });
+      this.revision = Math.max(this.revision, revision);
+    } catch (error) {
+      if (!hasCode(error, ErrorCode.RequestTooLarge) && !hasCode(error, ErrorCode.FrameTooLong))
+        throw error;
+      const remedy = 'raise --max-request-bytes on the copy and KVORUM_MAX_REQUEST_BYTES here';
+      throw new CommandError(ExitCode.Error, `a revision of the source is too large: ${remedy}`);
+    }
+  }
+}

@@ -1,0 +1,214 @@
+/**
+ * A gRPC connection to one member of an etcd cluster at a time. A transient failure rejects with
+ * UnavailableError, and the next call goes to the next member. The caller decides whether to retry.
+ */
+
+import { type ClientHttp2Session, connect, type IncomingHttpHeaders } from 'node:http2';
+import { unescape as decodePercent } from 'node:querystring';
+import { GrpcCode } from '../../../../include/gateway.ts';
+import type { TlsFiles } from '../../../../include/server.ts';
+import { onAbort } from '../../../base/abort.ts';
+import { decode } from '../../../etcd/protobuf/decode.ts';
+import { encode } from '../../../etcd/protobuf/encode.ts';
+import type { Method } from '../../../etcd/protobuf/schema.ts';
+import { AuthService } from '../../../etcd/schema/auth.ts';
+import { HEAD_BYTES, MessageReader } from '../../../gateway/grpc/message-reader.ts';
+import { tlsOptionsOf, unavailableError } from '../../../server/discovery/http-client.ts';
+import { CommandError, ExitCode } from '../../line/errors.ts';
+
+/** Milliseconds without a response after which a call fails. etcd itself gives up after 7 s. */
+const SILENCE_MS_MAX = 15_000;
+
+/** The largest response. A watch fragment is about as large as etcd's largest request. */
+const MESSAGE_BYTES_MAX = 64 * 1024 * 1024;
+
+/** The HTTP/2 window. With the default of 64 kB, a watch would fall behind on a slow round trip. */
+const WINDOW_BYTES = 4 * 1024 * 1024;
+
+const TRANSIENT_CODES: readonly number[] = [
+  GrpcCode.Unavailable,
+  GrpcCode.DeadlineExceeded,
+  GrpcCode.Canceled,
+];
+
+/** Transient errors that etcd reports with other codes. */
+const TRANSIENT_TEXTS: readonly RegExp[] = [
+  /too many requests|per second on each member/,
+  /invalid auth token|auth store is old/,
+  /proposal dropped|server stopped|raft: stopped|context (canceled|deadline)/,
+];
+
+/** How to reach an etcd cluster. */
+export type EtcdOptions = {
+  /** In the form `http://host:port`. */
+  readonly origins: readonly string[];
+  readonly files?: TlsFiles;
+  readonly login?: { readonly user: string; readonly password: string };
+};
+
+/** etcd has rejected a call, and would do so again. */
+export class EtcdRejection extends CommandError {
+  readonly status: number;
+
+  constructor(status: number, message: string) {
+    super(ExitCode.Error, message);
+    this.status = status;
+  }
+}
+
+/** Returns a rejection handler that turns one gRPC status into undefined. */
+export function ignoreStatus(status: GrpcCode): (error: unknown) => undefined {
+  return (error) => {
+    if (error instanceof EtcdRejection && error.status === status) return undefined;
+    throw error;
+  };
+}
+
+/** Fails over between the members of one cluster. Close it when done. */
+export class EtcdChannel {
+  readonly options: EtcdOptions;
+  #member: EtcdMember | undefined;
+  #dialCount = 0;
+
+  constructor(options: EtcdOptions) {
+    this.options = options;
+  }
+
+  /** Returns the connection to the current member, or to the next one after a failure. */
+  member(): EtcdMember {
+    if (this.#member?.isOpen) return this.#member;
+    this.#member?.close();
+    const { origins } = this.options;
+    this.#member = new EtcdMember(origins[this.#dialCount % origins.length]!, this.options);
+    this.#dialCount += 1;
+    return this.#member;
+  }
+
+  close(): void {
+    this.#member?.close();
+  }
+}
+
+/** One connection. It closes at the first transient failure. */
+export class EtcdMember {
+  readonly origin: string;
+  readonly #login: EtcdOptions['login'];
+  readonly #session: ClientHttp2Session;
+  #token: Promise<string | undefined> | undefined;
+
+  constructor(origin: string, { files, login }: EtcdOptions) {
+    this.origin = origin;
+    this.#login = login;
+    const settings = { initialWindowSize: WINDOW_BYTES };
+    const session = connect(origin, { ...tlsOptionsOf(files), settings });
+    session.on('error', () => {}); // each of its streams fails too
+    session.once('connect', () => session.destroyed || session.setLocalWindowSize(WINDOW_BYTES));
+    this.#session = session;
+  }
+
+  get isOpen(): boolean {
+    return !this.#session.closed && !this.#session.destroyed;
+  }
+
+  /** Calls a method that has one response. */
+  async call<Q, S>(method: Method<Q, S>, request: Partial<Q> = {}): Promise<S> {
+    let last: S | undefined;
+    for await (const response of this.stream(method, request)) last = response;
+    if (last === undefined) throw this.fail(`${method.name} returned no response`);
+    return last;
+  }
+
+  /** Yields the responses of a call. With a signal, it stays open and may be silent until then. */
+  async *stream<Q, S>(
+    method: Method<Q, S>,
+    request: Partial<Q>,
+    signal?: AbortSignal,
+  ): AsyncGenerator<S> {
+    const token = method === (AuthService.Authenticate as Method) ? undefined : await this.#logIn();
+    signal?.throwIfAborted();
+    if (!this.isOpen) throw this.fail('the connection is closed');
+    const stream = this.#session.request({
+      ':method': 'POST',
+      ':path': `/${method.service}/${method.name}`,
+      'content-type': 'application/grpc',
+      te: 'trailers',
+      hasleader: 'true',
+      token,
+    });
+    const headers: IncomingHttpHeaders = {};
+    for (const event of ['response', 'trailers'])
+      stream.on(event, (received: IncomingHttpHeaders) => Object.assign(headers, received));
+    const whole = { ...method.request.create(), ...request };
+    const body = encode(method.request, whole, HEAD_BYTES);
+    body[0] = 0;
+    body.writeUInt32BE(body.length - HEAD_BYTES, 1);
+    if (signal) stream.write(body);
+    else stream.end(body);
+    const giveUp = (): unknown => stream.destroy(new Error(`${method.name} timed out`));
+    const timer = signal ? undefined : setTimeout(giveUp, SILENCE_MS_MAX);
+    const stop = signal && onAbort(signal, () => stream.destroy());
+    try {
+      for await (const response of responsesOf(method, stream)) {
+        timer?.refresh();
+        yield response;
+      }
+    } catch (error) {
+      signal?.throwIfAborted();
+      throw this.fail((error as Error).cause ?? error);
+    } finally {
+      clearTimeout(timer);
+      stop?.();
+    }
+    signal?.throwIfAborted();
+    this.#checkStatus(method.name, headers);
+  }
+
+  /** Closes the connection, and returns the error for a transient failure. */
+  fail(cause: unknown): Error {
+    this.close();
+    return unavailableError({ url: this.origin, serverName: 'etcd' }, cause);
+  }
+
+  /** Returns the error for a status other than OK. */
+  errorOf(call: string, status: number, text: string): Error {
+    if (TRANSIENT_CODES.includes(status) || TRANSIENT_TEXTS.some((each) => each.test(text)))
+      return this.fail(text);
+    const isDenied = /permission denied|user name is empty/.test(text);
+    const remedy = isDenied ? ': give --etcd-user or --etcd-cert of a user with the root role' : '';
+    return new EtcdRejection(status, `etcd at ${this.origin} rejected ${call}: ${text}${remedy}`);
+  }
+
+  close(): void {
+    this.#session.destroy();
+  }
+
+  #checkStatus(call: string, headers: IncomingHttpHeaders): void {
+    const { 'grpc-status': status, 'grpc-message': text = '' } = headers;
+    if (status === undefined) throw this.fail(`${call} ended without a gRPC status`);
+    if (status !== '0') throw this.errorOf(call, Number(status), decodePercent(String(text)));
+  }
+
+  /** Like etcdctl, it goes on without a token if authentication is disabled. */
+  async #logIn(): Promise<string | undefined> {
+    if (this.#login === undefined) return undefined;
+    const { user: name, password } = this.#login;
+    this.#token ??= this.call(AuthService.Authenticate, { name, password }).then(
+      ({ token }) => token,
+      ignoreStatus(GrpcCode.FailedPrecondition),
+    );
+    return this.#token;
+  }
+}
+
+async function* responsesOf<Q, S>(
+  method: Method<Q, S>,
+  chunks: AsyncIterable<Buffer>,
+): AsyncGenerator<S> {
+  const limits = { heldBytesMax: MESSAGE_BYTES_MAX, messageBytesMax: MESSAGE_BYTES_MAX };
+  const reader = new MessageReader({ heldBytes: 0, ...limits }, undefined);
+  for await (const chunk of chunks) {
+    const responses: S[] = [];
+    reader.push(chunk, (bytes, at, end) => responses.push(decode(method.response, bytes, at, end)));
+    yield* responses;
+  }
+}

@@ -1,0 +1,83 @@
+/**
+ * A watch on the source that never makes it wait. etcd serves a watcher that has fallen behind by
+ * loading everything that it missed into memory. So the feed reads at once, into a bounded queue,
+ * and ends instead of falling behind.
+ */
+
+import { WatchError } from '../../../../include/client.ts';
+import { groupByRevision } from '../transfer/mirror.ts';
+import { isUnavailable } from '../transfer/retry.ts';
+import { type Revision, type Side, sizeOf } from './side.ts';
+
+/** The most memory for revisions that wait for the destination. */
+export const QUEUED_BYTES_MAX: number = 256 * 1024 * 1024;
+
+/** The feed ends if this process, or a watch that owes revisions, stands still for this long. */
+const STALL_MS_MAX = 5_000;
+
+/** The source's revisions from a start on. Close it when done. */
+export class Feed {
+  /** Whether it has ended because the destination was too slow. */
+  hasOverflowed = false;
+  readonly #ended: AbortController = new AbortController();
+  readonly #queue: Revision[] = [];
+  #queuedBytes = 0;
+  #failure: unknown;
+  #wake: () => void = () => {};
+
+  constructor(source: Pick<Side, 'changes'>, startRevision: number) {
+    void this.#read(source, startRevision);
+  }
+
+  /** Throws if the source has rejected the watch, and would reject another. */
+  throwIfRejected(): void {
+    if (this.#failure !== undefined) throw this.#failure;
+  }
+
+  /** Returns whether it has ended, and everything was taken. */
+  isExhausted(): boolean {
+    return this.#ended.signal.aborted && this.#queue.length === 0;
+  }
+
+  /** Waits for revisions that the source is known to have. Returns none if the feed has ended. */
+  async take(): Promise<readonly Revision[]> {
+    if (this.#queue.length === 0 && !this.#ended.signal.aborted) {
+      const timer = setTimeout(() => this.close(), STALL_MS_MAX);
+      await new Promise<void>((resolve) => {
+        this.#wake = resolve;
+      });
+      clearTimeout(timer);
+    }
+    this.#queuedBytes = 0;
+    return this.#queue.splice(0);
+  }
+
+  close(): void {
+    this.#ended.abort();
+    this.#wake();
+  }
+
+  async #read(source: Pick<Side, 'changes'>, startRevision: number): Promise<void> {
+    const { signal } = this.#ended;
+    let ranMs = performance.now();
+    const timer = setInterval(() => {
+      if (performance.now() - ranMs > STALL_MS_MAX) this.close();
+      ranMs = performance.now();
+    }, STALL_MS_MAX / 10);
+    try {
+      for await (const events of source.changes(startRevision, signal)) {
+        for (const revision of groupByRevision(events)) this.#queue.push(revision);
+        this.#queuedBytes += sizeOf(events);
+        this.#wake();
+        this.hasOverflowed = this.#queuedBytes > QUEUED_BYTES_MAX;
+        if (this.hasOverflowed) break;
+      }
+    } catch (error) {
+      const isExpected = signal.aborted || error instanceof WatchError || isUnavailable(error);
+      if (!isExpected) this.#failure = error;
+    } finally {
+      clearInterval(timer);
+      this.close();
+    }
+  }
+}

@@ -1,0 +1,75 @@
+/**
+ * Reads the revisions that a destination lacks from an image of the source.
+ *
+ * Of its compacted revisions, the source keeps only each key's last put. The deletions are gone, so
+ * the keys that have vanished are deleted in any of those revisions. No client can tell, because
+ * the copy compacts them too.
+ */
+
+import { COPY_CHANGES_MAX, EventKind, type WatchEvent } from '../../../../include/kvstore.ts';
+import type { KeyHistory } from './compare.ts';
+import { numberOf, type Revision, sizeOf } from './side.ts';
+
+/** Bytes of revisions per batch. */
+const BATCH_BYTES = 1024 * 1024;
+
+const DELETED = { value: Buffer.alloc(0), createRevision: 0, version: 0, lease: 0n };
+
+/** Yields the revisions after `after` in batches. Compacted ones may be left out. */
+export async function* missedRevisions(
+  image: KeyHistory,
+  after: number,
+  vanished: readonly Buffer[],
+): AsyncGenerator<readonly Revision[]> {
+  const batch: Revision[] = [];
+  let sizeBytes = 0;
+  for await (const revision of withDeletions(image, after, vanished)) {
+    batch.push(revision);
+    sizeBytes += sizeOf(revision);
+    if (sizeBytes < BATCH_BYTES) continue;
+    yield batch.splice(0);
+    sizeBytes = 0;
+  }
+  yield batch;
+}
+
+async function* withDeletions(
+  image: KeyHistory,
+  after: number,
+  vanished: readonly Buffer[],
+): AsyncGenerator<Revision> {
+  let [next, doneCount] = [after + 1, 0];
+  /** Takes the deletions for the revision `next`. The last compacted revision takes the rest. */
+  const deletions = (wanted: number): WatchEvent[] => {
+    const end = next === image.compactRevision ? undefined : doneCount + Math.max(0, wanted);
+    const keys = vanished.slice(doneCount, end);
+    doneCount += keys.length;
+    const pair = { ...DELETED, modRevision: next };
+    return keys.map((key) => ({ kind: EventKind.Delete, kv: { ...pair, key }, prevKv: undefined }));
+  };
+  /** Uses the revisions before `end` of which nothing is left. */
+  function* fillBefore(end: number): Generator<Revision> {
+    for (; next < end && doneCount < vanished.length; next += 1) {
+      const share = Math.ceil((vanished.length - doneCount) / (image.compactRevision + 1 - next));
+      yield deletions(Math.max(COPY_CHANGES_MAX, share));
+    }
+    next = end;
+  }
+  for await (const stored of storedRevisions(image, after)) {
+    yield* fillBefore(numberOf(stored));
+    yield [...stored, ...deletions(COPY_CHANGES_MAX - stored.length)];
+    next += 1;
+  }
+  yield* fillBefore(image.compactRevision + 1);
+}
+
+async function* storedRevisions(image: KeyHistory, after: number): AsyncGenerator<Revision> {
+  const open: WatchEvent[] = [];
+  for await (const events of image.changes()) {
+    for (const event of events) {
+      if (open.length > 0 && event.kv.modRevision !== numberOf(open)) yield open.splice(0);
+      if (event.kv.modRevision > after) open.push(event);
+    }
+  }
+  if (open.length > 0) yield open;
+}

@@ -1,0 +1,103 @@
+/** Downloads the images of both clusters and compares them. */
+
+import { formatByteSize } from '../../../base/byte-size.ts';
+import { CommandError, ExitCode } from '../../line/errors.ts';
+import { isUnavailable } from '../transfer/retry.ts';
+import {
+  type Comparison,
+  compareAuth,
+  compareKeys,
+  compareLeases,
+  DIFFERENCES_MAX,
+} from './compare.ts';
+import { Image } from './image.ts';
+import { cannotFollow, type Side } from './side.ts';
+import type { ClusterName, Task } from './task.ts';
+
+/** A revision at which both clusters are equal. */
+export type Agreement = { readonly revision: number; readonly keyCount: number };
+
+/** The clusters differ. The message lists the first differences. */
+export class Divergence extends Error {
+  constructor(revision: number, differences: readonly string[]) {
+    const lines = differences.slice(0, DIFFERENCES_MAX).map((each) => `${each}\n`);
+    super(`different at revision ${revision}:\n${lines.join('')}`);
+  }
+}
+
+/** Downloads an image, which exists until `use` has finished. */
+export async function withImage<T>(
+  task: Task,
+  name: ClusterName,
+  side: Side,
+  use: (image: Image) => Promise<T>,
+): Promise<T> {
+  const image = await task.retry(name, async () => {
+    await side.revision();
+    const report = (sizeBytes: number): void =>
+      task.report(`reading a snapshot of ${name}: `, formatByteSize(sizeBytes));
+    return Image.download(side, report).catch((error: unknown) => {
+      if (name !== 'the source' || !isUnavailable(error)) throw error;
+      // If this request has harmed a member, it must not reach the next one.
+      const what = `the snapshot of the source failed: ${error.message}`;
+      throw new CommandError(ExitCode.Error, `${what}: check that member, and run migrate again`);
+    });
+  });
+  return use(image).finally(() => image.close());
+}
+
+/**
+ * Compares two images at the destination's revision.
+ *
+ * @throws Divergence, CommandError
+ */
+export async function compareImages(
+  task: Task,
+  source: Image,
+  destination: Image,
+  { coversLeases, isCopy }: { readonly coversLeases: boolean; readonly isCopy: boolean },
+): Promise<Comparison> {
+  const { revision } = destination;
+  checkOrder(source.revision, revision);
+  const report = (text: string): void => task.report(`comparing at revision ${revision}: `, text);
+  const comparison = await compareKeys(source, destination, report);
+  const leases = coversLeases ? compareLeases(source, destination) : [];
+  const auth = compareAuth(source, destination).slice(0, DIFFERENCES_MAX);
+  // The operator may manage the users of a writable cluster, and equal passwords hash differently.
+  if (!isCopy) for (const each of auth) task.warnOnce(`${each}: migrate does not copy this`);
+  const differences = comparison.differences.concat(isCopy ? auth : [], leases);
+  if (differences.length > 0) throw new Divergence(revision, differences);
+  return comparison;
+}
+
+/** Compares the clusters at the destination's revision, and changes neither. */
+export function verify(
+  task: Task,
+  source: Side,
+  destination: Side,
+  isCopy: boolean,
+): Promise<Agreement> {
+  return withImage(task, 'the destination', destination, (theirs) =>
+    withImage(task, 'the source', source, async (ours) => {
+      const { revision } = theirs;
+      if (ours.compactRevision > revision) {
+        const what = `the source has compacted revision ${revision}, at which the destination is`;
+        throw new CommandError(ExitCode.Error, `${what}: use --until-equal to catch up first`);
+      }
+      // Leases have no history, so those of an earlier revision are unknown.
+      const { keyCount } = await compareImages(task, ours, theirs, {
+        coversLeases: ours.revision === revision,
+        isCopy,
+      });
+      return { revision, keyCount };
+    }),
+  );
+}
+
+/** Throws if the destination is ahead: it has another origin or another writer. */
+export function checkOrder(sourceRevision: number, revision: number): void {
+  if (revision <= sourceRevision) return;
+  throw cannotFollow(
+    `the destination is at revision ${revision}, ahead of the source at ${sourceRevision}`,
+  );
+}
