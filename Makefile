@@ -8,7 +8,7 @@
 #   make test-all            run the quick suite, all slow suites and make test-extended
 #   make test-slow           run all slow suites; make test-NAME runs one of: integration,
 #                            cluster, exhaustive, mutations, system, etcd, kubernetes, browser,
-#                            docs, packaging, upgrade, lifecycle, backup, helm
+#                            docs, packaging, upgrade, lifecycle, backup, helm, migration
 #   make test-part-gate      run the slow tests of one part of .ci/run
 #   make test-node-26        run the quick suite on Node.js 26; make smoke-node-N smoke-tests the
 #                            npm package on Node.js 20, 22, 24 or 26

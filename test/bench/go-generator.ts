@@ -50,13 +50,18 @@ export const QUIET: readonly GoLoad[] = ['put', 'get', 'keep-alive'].map((op) =>
   return { op, clientCount: 1, prefix: KUBERNETES_LEASES_PREFIX, keyCount: 1, pauseMs: 20 };
 });
 
+/** Builds a program that uses etcd's Go client. */
+export async function buildGo(source: string, program: string): Promise<void> {
+  const env = { ...process.env, GO111MODULE: 'off', GOPATH };
+  await run('go', ['build', '-o', program, source], { env });
+}
+
 /** Returns undefined if Go or etcd's client is missing. */
 export async function buildGenerator({ options, directory }: Bench): Promise<RunGo | undefined> {
   const program = join(directory, 'go-client');
   const source = join(import.meta.dirname, 'go-client', 'main.go');
-  const env = { ...process.env, GO111MODULE: 'off', GOPATH };
   try {
-    await run('go', ['build', '-o', program, source], { env });
+    await buildGo(source, program);
   } catch (error) {
     progress(`skipping the Go client; install golang-go and golang-etcd-server-dev: ${error}`);
     return undefined;

@@ -26,6 +26,7 @@ import { createKvorum } from './kvorum.ts';
 import { measureLarge } from './large.ts';
 import { measureManyLeases } from './many-leases.ts';
 import { measureManyWatches } from './many-watches.ts';
+import { measureMigration } from './migration.ts';
 import { measureNoisy } from './noisy.ts';
 import { type Options, type Part, readOptions, USAGE } from './options.ts';
 import { measureRangeStream } from './range-stream.ts';
@@ -154,6 +155,7 @@ async function measureAll(bench: Bench): Promise<void> {
   const { parts } = bench.options;
   if (parts.has('continuous-backup')) console.log(await measureBackupCost(bench));
   if (parts.has('backup-memory')) console.log(await measureBackupMemory(bench));
+  if (parts.has('migration')) console.log(await measureMigration(bench));
 }
 
 async function measureLines(bench: Bench): Promise<void> {

@@ -38,6 +38,7 @@ export const PARTS = [
   'defragment',
   'continuous-backup',
   'backup-memory',
+  'migration',
 ] as const;
 /** One of PARTS. */
 export type Part = (typeof PARTS)[number];
@@ -53,6 +54,7 @@ const ASKED_PARTS: ReadonlySet<Part> = new Set([
   'continuous-backup',
   'backup-memory',
   'defragment',
+  'migration',
 ]);
 
 const DEFAULT_PARTS = PARTS.filter((part) => !ASKED_PARTS.has(part));
@@ -61,7 +63,7 @@ const DEFAULT_PARTS = PARTS.filter((part) => !ASKED_PARTS.has(part));
 export const USAGE = `usage: node test/bench/main.ts [options]
 
   --quick               Use short windows, fewer rounds and less data, for development
-  --only=PART,...       Parts to run (default: all but the last nine):
+  --only=PART,...       Parts to run (default: all but the last ten):
                         ${PARTS.join(', ')}
   --system=NAME         System to measure: kvorum, etcd or both (default: both)
   --etcd=PATH,...       etcd executables to compare with, one column each (default: etcd on PATH)

@@ -30,6 +30,7 @@ const SLOW: Readonly<Record<string, readonly string[]>> = {
     'backup/{directory,failing-target,launchers,s3,s3-seaweedfs,timelines}',
     'backup/target/s3-credentials',
   ],
+  migration: ['migration/*'],
   lifecycle: ['lifecycle/*'],
   browser: [
     'ui/{every-page,lab/lab,operate/operate,overview,quotas,users}',
@@ -118,7 +119,7 @@ export const PARTS: Readonly<Record<string, readonly string[]>> = {
   ],
   clusters: ['cluster', 'system', 'upgrade', 'lifecycle', 'backup', 'exhaustive', 'mutations'],
   deployments: ['packaging', 'helm', 'kubernetes', 'browser', 'docs'],
-  workloads: ['test/workloads'],
+  workloads: ['test/workloads', 'migration'],
   [EXTENDED]: [EXTENDED],
 };
 

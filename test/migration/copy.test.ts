@@ -1,0 +1,239 @@
+/** The copy of a real etcd: what it rejects, how it catches up, and when it is promoted. */
+
+import { join } from 'node:path';
+import { PassThrough } from 'node:stream';
+import t, { type Test } from 'tap';
+import type { OperatorClient } from '../../include/client.ts';
+import { CopyAction, DowngradeAction } from '../../include/kvstore.ts';
+import { ErrorCode } from '../../include/rpc.ts';
+import { createRandom } from '../../src/base/random.ts';
+import { CopyWriter, claimCopy } from '../../src/commands/backups/migrate/copy.ts';
+import { createKvorumSide } from '../../src/commands/backups/migrate/kvorum-side.ts';
+import { Migration, WATCH_BACKLOG_MAX } from '../../src/commands/backups/migrate/migration.ts';
+import type { Side } from '../../src/commands/backups/migrate/side.ts';
+import { Task } from '../../src/commands/backups/migrate/task.ts';
+import { createTerminal } from '../../src/commands/terminal/terminal.ts';
+import { AuthService } from '../../src/etcd/schema/auth.ts';
+import { KVService } from '../../src/etcd/schema/kv.ts';
+import { MaintenanceService } from '../../src/etcd/schema/maintenance.ts';
+import { UnavailableError } from '../../src/server/discovery/registry.ts';
+import { Child } from '../child.ts';
+import { createCluster, runCommand } from '../cluster/processes.ts';
+import { connectEtcd, put, remove } from '../conformance/etcd-writes.ts';
+import { etcdctl, PATIENT } from '../conformance/etcdctl.ts';
+import { startEtcd } from '../conformance/servers.ts';
+import { COMMAND } from '../program.ts';
+import { skipFileWithout } from '../requirements.ts';
+import { temporaryDirectory } from '../temporary-directory.ts';
+import { nextPoll, until } from '../wait.ts';
+
+skipFileWithout('etcd', 'etcdctl');
+t.setTimeout(900_000);
+
+const READ_ONLY = { code: ErrorCode.ReadOnlyCopy };
+const DOWNGRADE = { action: DowngradeAction.Enable, version: 10 };
+
+/** Starts one node on the result of a restore command. */
+async function restore(t: Test, line: string, flags: readonly string[] = []) {
+  const cluster = await createCluster(t, { size: 1, flags });
+  const words = `${line} --id 0 --data-dir node-0`.split(' ');
+  t.match(await runCommand(words, { cwd: cluster.directory }), { code: 0 }, 'restored');
+  await cluster.start(0);
+  const environment = { KVORUM_ENDPOINTS: cluster.endpoints.join(), KVORUM_COMMAND_TIMEOUT: '60s' };
+  const start = (text: string) =>
+    new Child([...COMMAND, ...text.split(' ')], { environment }).endWith(t);
+  const run = (text: string) => start(text).outcome();
+  return { cluster, client: cluster.client() as OperatorClient, start, run };
+}
+
+/** Starts an etcd with the key `a`, and its copy. */
+async function startPair(t: Test, etcdFlags: string[] = [], flags: string[] = []) {
+  const endpoint = await startEtcd(t, ['--bcrypt-cost=4', ...etcdFlags]);
+  const etcd = connectEtcd(t, endpoint);
+  await etcd.write([put('a', '1')]);
+  const ctl = (line: string) => etcdctl(endpoint, [...PATIENT, ...line.split(' ')]);
+  const file = join(temporaryDirectory(t), 'etcd.db');
+  await ctl(`snapshot save ${file}`);
+  const copy = await restore(t, `snapshot restore ${file} --copy`, flags);
+  const migrate = (how: string) => copy.run(`migrate --from ${endpoint} ${how}`);
+  return { ...copy, endpoint, etcd, member: etcd.channel.member(), ctl, file, migrate };
+}
+
+t.test('a copy makes no history of its own until the cutover', async (t) => {
+  const { cluster, client, etcd, run, migrate } = await startPair(
+    t,
+    [],
+    ['--auto-compaction-retention=1s'],
+  );
+  await etcd.grantLease(7n, 5);
+  const renewals = setInterval(() => etcd.renewLease(7n).catch(() => {}), 200);
+  t.teardown(() => clearInterval(renewals));
+  await etcd.write([put('leased', '1', 7n)]);
+  t.match(await migrate('--until-equal'), { code: 0, output: 'equal at revision 3: 2 keys\n' });
+  await cluster.kill(0);
+  await cluster.start(0);
+  await t.rejects(client.put('a', '2'), READ_ONLY);
+  await t.rejects(client.revokeLease(7n), READ_ONLY);
+  await t.rejects(client.compact(2), READ_ONLY);
+  await t.rejects(client.addRole('new'), READ_ONLY);
+  await t.rejects(client.downgrade(DOWNGRADE), READ_ONLY);
+  t.match(await run('status -w json'), { output: '"isCopy":true' });
+  await etcd.grantLease(8n, 7);
+  await until(async () => (await etcd.leaseTtl(8n)) === 0, { pause: nextPoll });
+  t.match(await client.status(), { revision: 3, compactRevision: 0 }, 'after a longer lease');
+
+  t.match(await migrate('--cutover'), { code: 0, output: 'cutover complete' });
+  await t.rejects(etcd.write([put('a', '2')]), /corrupt cluster/);
+  await until(async () => (await client.get('leased')) === undefined, { pause: nextPoll });
+  t.match(await migrate('--abort'), { code: 1, errorOutput: 'changed since the cutover' });
+  await t.rejects(etcd.write([put('a', '2')]), /corrupt cluster/);
+  await t.resolves(client.downgrade(DOWNGRADE));
+});
+
+t.test('the snapshot and the backup of a copy give a writable cluster', async (t) => {
+  const [target, file] = [temporaryDirectory(t), join(temporaryDirectory(t), 'copy.db')];
+  const { etcd, endpoint, run, migrate } = await startPair(t, [], [`--backup-target=${target}`]);
+  await run('backup wait');
+  await etcd.write([put('a', '2')]);
+  await migrate('--until-equal');
+  await run('backup wait');
+  await run(`snapshot save ${file}`);
+  for (const line of [`snapshot restore ${file}`, `backup restore ${target}`]) {
+    const plain = await restore(t, line);
+    t.equal(`${(await plain.client.put('a', '3', { prevKv: true })).prevKv?.value}`, '2');
+    const refusal = { code: 1, errorOutput: 'not a read-only copy' };
+    t.match(await plain.run(`migrate --from ${endpoint} --cutover`), refusal);
+  }
+});
+
+t.test(
+  'a copy catches up over large revisions, and over those that etcd has compacted',
+  async (t) => {
+    const { client, etcd, member, migrate } = await startPair(t);
+    const random = createRandom(1);
+    const name = (): string => `key/${random.below(20)}`;
+    await client.watch('', { prefix: true }).created;
+    for (let round = 0; round < 8; round += 1) {
+      for (const part of 'abcde')
+        await etcd.write(
+          Array.from({ length: 100 }, (_, slot) => put(`${round}/${part}${slot}`, '')),
+        );
+      await etcd.write([remove(`${round - 1}/`, `${round - 1}0`)]);
+      for (let left = (round % 2) * 40; left > 0; left -= 1)
+        await etcd.write([random.below(3) === 0 ? remove(name()) : put(name(), `${left}`)]);
+      const revision = (await etcd.revision()) - (round % 3);
+      if (round > 1) await member.call(KVService.Compact, { revision, physical: true });
+      t.match(await migrate('--until-equal'), { code: 0, errorOutput: /^(?!.*Error)/s });
+      const { kvs } = await member.call(KVService.Range, {
+        key: Buffer.of(0),
+        range_end: Buffer.of(0),
+      });
+      const own = (await client.range('', { prefix: true })).kvs;
+      t.equal(
+        own.map((kv) => [kv.key, kv.value, kv.createRevision, kv.modRevision, kv.version]).join(),
+        kvs.map((kv) => [kv.key, kv.value, kv.create_revision, kv.mod_revision, kv.version]).join(),
+      );
+      t.equal((await client.status()).compactRevision, round > 1 ? revision : 0);
+    }
+  },
+);
+
+t.test('no watch starts far behind, and no failed request is repeated', async (t) => {
+  const { client, etcd } = await startPair(t);
+  const calls: string[] = [];
+  let isBroken = false;
+  const source: Side = {
+    ...etcd,
+    changes: (start) => {
+      calls.push(`watch ${start}`);
+      throw new UnavailableError('lost');
+    },
+    snapshot: (onChunk) => {
+      calls.push('snapshot');
+      return isBroken ? Promise.reject(new UnavailableError('lost')) : etcd.snapshot(onChunk);
+    },
+  };
+  const sink = new PassThrough().resume();
+  const terminal = createTerminal(
+    { input: new PassThrough(), output: sink, errorOutput: sink },
+    {},
+  );
+  const task = new Task(terminal, new AbortController().signal, 60_000);
+  const copy = new CopyWriter(client, (await claimCopy(client, CopyAction.Claim))!);
+  const migration = new Migration(task, source, createKvorumSide(client), copy);
+  await etcd.write([put('a', '')]);
+  await migration.begin();
+  t.strictSame(calls.splice(0), ['watch 4', 'snapshot']);
+  await etcd.write([put('a', '')]);
+  await migration.catchUp();
+  t.strictSame(calls.splice(0), ['watch 4', 'watch 5', 'snapshot']);
+  for (let count = 0; count <= WATCH_BACKLOG_MAX; count += 1) await etcd.write([put('a', '')]);
+  isBroken = true;
+  await t.rejects(migration.catchUp(), /the snapshot of the source failed/);
+  t.strictSame(calls, [`watch ${WATCH_BACKLOG_MAX + 6}`, 'snapshot']);
+});
+
+t.test('a cutover that would lose something is refused before the fence', async (t) => {
+  const { endpoint, etcd, member, ctl, start, migrate } = await startPair(t, ['--enable-v2']);
+  const cutover = '--cutover --discard-v2-keys';
+  t.match(await migrate('--cutover'), { code: 0 }, 'an empty v2 store is no obstacle');
+  t.match(await migrate('--abort'), { code: 0 });
+  await fetch(`http://${endpoint}/v2/keys/leader?value=1`, { method: 'PUT' });
+  t.match(await migrate('--cutover'), { code: 1, errorOutput: /has v2 keys.*--discard-v2-keys/ });
+
+  await member.call(MaintenanceService.Alarm, { action: 1, alarm: 2, memberID: 5n });
+  for (const how of ['--abort', cutover])
+    t.match(await migrate(how), { code: 1, errorOutput: 'CORRUPT alarm of member 5' }, how);
+  await ctl('alarm disarm');
+
+  const command = start(`migrate --from ${endpoint} ${cutover} --etcd-user root:secret`);
+  await command.printed('reading a snapshot of the source');
+  command.kill('SIGSTOP');
+  await member.call(AuthService.RoleAdd, { name: 'late' });
+  command.kill('SIGCONT');
+  t.match(await command.outcome(), { code: 1, errorOutput: 'changed since the comparison' });
+  t.match(command.errorOutput, '--etcd-user=root\n', 'the printed command has no password');
+  const output = 'role "late": only in the source';
+  t.match(await migrate(cutover), { code: 1, output, errorOutput: 'restore a new snapshot' });
+  await ctl('role delete late');
+
+  await t.resolves(etcd.grantLease(0x99n, 600), 'etcd accepts writes');
+  t.match(await migrate('--verify'), { code: 1, output: 'lease 99: only in the source' });
+  t.match(await migrate(cutover), { code: 0 });
+  t.match(await migrate('--verify'), { code: 0 });
+});
+
+t.test('a copy of another cluster is refused before anything is written', async (t) => {
+  const { client, run } = await startPair(t);
+  const other = await startEtcd(t);
+  for (const value of ['2', '3']) await connectEtcd(t, other).write([put('a', value)]);
+  t.match(await run(`migrate --from ${other}`), { code: 1, output: '"a": different value' });
+  t.equal((await client.status()).revision, 2);
+});
+
+t.test('a later run takes over, and a revision that is too large names its remedy', async (t) => {
+  const { endpoint, etcd, start, migrate } = await startPair(t, ['--max-request-bytes=4000000']);
+  const first = start(`migrate --from ${endpoint}`);
+  await first.printed('caught up');
+  await migrate('--abort');
+  await etcd.write([put('a', '2')]);
+  t.match(await first.outcome(), { code: 1, errorOutput: 'has taken over this copy' });
+  await etcd.write([put('a', 'x'.repeat(3e6))]);
+  t.match(await migrate('--cutover'), { code: 1, errorOutput: 'raise --max-request-bytes' });
+});
+
+t.test('the hashes of the offline method agree, also after a compaction and a write', async (t) => {
+  const { etcd, ctl, file } = await startPair(t);
+  for (const write of [put('b', '1'), put('a', '2'), remove('b'), put('a', '3')])
+    await etcd.write([write]);
+  for (const revision of [5, 6]) {
+    await ctl(`compaction ${revision} --physical`);
+    await ctl(`snapshot save ${file}`);
+    const { client, run } = await restore(t, `snapshot restore ${file}`);
+    await client.delete('a');
+    await run(`snapshot save ${file}.own --format etcd`);
+    const { output } = await run(`snapshot hashkv ${file} --rev 6`);
+    t.match(await run(`snapshot hashkv ${file}.own --rev 6`), { code: 0, output });
+    t.match(output, /^\d+/);
+  }
+});

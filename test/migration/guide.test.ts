@@ -1,0 +1,143 @@
+/** Follows the migration guide to kvorum and back, under clients that are never restarted. */
+
+import { randomBytes } from 'node:crypto';
+import t, { type Test } from 'tap';
+import { createEtcdSide } from '../../src/commands/backups/migrate/etcd-side.ts';
+import { type ApiServer, startApiServer } from '../conformance/api-server.ts';
+import { needs, needsAll, skipFile, skipFileWithout } from '../requirements.ts';
+import { nextPoll, until } from '../wait.ts';
+import { lostOf, startWriter, storedBelow } from './ledger.ts';
+import { startLockHolder } from './lock-holder.ts';
+import { guideBlock, HOSTS, Site, type Unit } from './site.ts';
+
+skipFileWithout('etcd', 'etcdctl', 'curl');
+skipFile(needsAll({ root: process.getuid?.() === 0 }));
+t.setTimeout(1_800_000);
+
+const NAMESPACE = '/api/v1/namespaces/default';
+
+type Item = { metadata: { name: string; resourceVersion: string }; data: object };
+
+const entryOf = ({ metadata }: Item): string => `${metadata.name}@${metadata.resourceVersion}`;
+
+/** Runs the guide. `settle` returns once the clients have made progress on a unit's ports. */
+async function moveAndReturn(t: Test, site: Site, settle: (unit: Unit) => Promise<unknown>) {
+  t.match(await site.startCopy(), 'read-only copy');
+  await settle('etcd');
+  await site.follow(() => settle('kvorum-copy'));
+  const cutover = site.spawn(guideBlock('--cutover'));
+  await cutover.printed('fencing etcd');
+  const survivors = HOSTS.filter((host) => site.process('etcd', host).isRunning);
+  t.strictSame(survivors, HOSTS, 'etcd has come to no harm');
+  t.match(await cutover.outcome(), { code: 0, output: 'cutover complete' }, 'the cutover succeeds');
+  t.notMatch(await site.run(guideBlock('enable kvorum')), 'read-only copy');
+  await settle('kvorum');
+  const members = await site.run('etcdctl --endpoints $ETCD $TLS member list');
+  for (const url of site.urls('etcd')) t.match(members, url, "kvorum advertises etcd's address");
+  await site.run(guideBlock('back.db'));
+  await settle('etcd');
+}
+
+async function create({ ask }: ApiServer, kind: string, name: string, rest: object) {
+  const reply = await ask<Item>('POST', `${NAMESPACE}/${kind}`, { metadata: { name }, ...rest });
+  if (reply.status !== 201) throw new Error(JSON.stringify(reply.body));
+  return entryOf(reply.body);
+}
+
+/** Stores many small Secrets, followed by 90 MB of large ones. Returns their data by name. */
+async function storeSecrets(api: ApiServer): Promise<Map<string, object>> {
+  const secrets = new Map<string, object>();
+  for (let start = 1_000; start < 2_500; start += 10) {
+    const writes = Array.from({ length: 10 }, (_, slot) => {
+      const data = { value: randomBytes(start < 2_200 ? 600 : 300_000).toString('base64') };
+      secrets.set(`s${start + slot}`, data);
+      return create(api, 'secrets', `s${start + slot}`, { data });
+    });
+    await Promise.all(writes);
+  }
+  return secrets;
+}
+
+/** Waits until a unit has compacted its current revision, and ended one of its current leases. */
+async function untilMaintained(site: Site, unit: Unit): Promise<void> {
+  const side = createEtcdSide(site.channel(unit));
+  const poll = <T>(probe: () => Promise<T>, what: string) =>
+    until(() => probe().catch(() => undefined), { pause: nextPoll, what: `${what} in ${unit}` });
+  const revision = await poll(side.revision, 'a read');
+  const leases = new Set(await poll(side.leases, 'the leases'));
+  await poll(() => side.isCompacted(revision), 'a compaction');
+  await poll(async () => !leases.isSubsetOf(new Set(await side.leases())), 'an expiry');
+}
+
+t.test(
+  'a Kubernetes API server loses no write and no event',
+  needs('kube-apiserver'),
+  async (t) => {
+    const site = await Site.start(t, { etcdMemoryMib: 768 });
+    const { caFile, certFile, keyFile } = site.files();
+    const api = await startApiServer(t, [], {
+      ...{ 'etcd-servers': site.urls('etcd').join(), 'etcd-cafile': caFile },
+      ...{ 'etcd-certfile': certFile, 'etcd-keyfile': keyFile },
+      ...{ 'etcd-compaction-interval': '15s', 'event-ttl': '5s' },
+    });
+    const secrets = await storeSecrets(api);
+    const watched: string[] = [];
+    await api.watch<{ object: Item }>(`${NAMESPACE}/configmaps?watch=1`, ({ object }) =>
+      watched.push(entryOf(object)),
+    );
+    const writers = ['a', 'b'].map((name) =>
+      startWriter(t, async (number) => {
+        const event = { involvedObject: { namespace: 'default' } };
+        if (number % 5 === 0) await create(api, 'events', name + number, event);
+        return create(api, 'configmaps', name + number, {});
+      }),
+    );
+    await moveAndReturn(t, site, async (unit) => {
+      await Promise.all(writers.map(({ progress }) => progress()));
+      await untilMaintained(site, unit);
+    });
+    await Promise.all(writers.map(({ stop }) => stop()));
+
+    const prefix = '/registry/configmaps/default/';
+    const stored = (await storedBelow(site.channel('etcd'), prefix)).map((key) =>
+      key.slice(prefix.length),
+    );
+    const acknowledged = writers.flatMap((writer) => writer.acknowledged);
+    t.strictSame(lostOf(acknowledged, stored), [], `${acknowledged.length} writes are kept`);
+    await until(() => watched.includes(stored.at(-1)!));
+    t.equal(watched.join(), stored.join(), 'one watch has seen every event once, in order');
+    for (const [name, data] of secrets) {
+      const { body } = await api.ask<Item>('GET', `${NAMESPACE}/secrets/${name}`);
+      if (JSON.stringify(body.data) === JSON.stringify(data)) secrets.delete(name);
+    }
+    t.strictSame([...secrets.keys()], [], 'no Secret has changed');
+  },
+);
+
+t.test('a Go client keeps its lock and its permissions', needs('go'), async (t) => {
+  const site = await Site.start(t, { etcdMemoryMib: 768 });
+  const etcdctl = 'etcdctl --endpoints $ETCD $TLS --command-timeout 60s';
+  for (const line of [
+    ...['user add root:secret', 'user grant-role root root', 'user add app:secret', 'role add app'],
+    ...[
+      'role grant-permission app readwrite app/ --prefix',
+      'user grant-role app app',
+      'auth enable',
+    ],
+  ])
+    await site.run(`${etcdctl} ${line}`);
+  const holder = await startLockHolder(t, site, ['app', 'secret']);
+  await moveAndReturn(t, site, async (unit) => {
+    await holder.progress();
+    await t.rejects(
+      site.run(`${etcdctl} --user app:secret put other 1`),
+      /permission denied/,
+      unit,
+    );
+  });
+  const [writes, events] = [holder.writes(), holder.events()];
+  const stored = await storedBelow(site.channel('etcd'), 'app/data/');
+  t.strictSame(lostOf(writes, stored), [], `${writes.length} writes are kept`);
+  t.equal(events.join(), stored.slice(0, events.length).join(), 'every event came once, in order');
+  t.ok(holder.child.isRunning, 'its session and its watch are open');
+});
