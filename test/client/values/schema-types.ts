@@ -120,8 +120,7 @@ export async function updateRaw(client: ConnectedClient): Promise<void> {
   // @ts-expect-error: the function receives and returns the input
   await routes.update('a', output, { raw: true });
   const exact = { raw: true, timeoutMs: 1 } as const;
-  // @ts-expect-error: likewise with constant options
-  await routes.update('a', output, exact);
+  await routes.update('a', (old) => ({ ...old!, tags: old!.tags.trim() }), exact);
   // This correct call has the same types as one whose variable holds `raw: true`.
   const widened = { raw: false, timeoutMs: 1 };
   await routes.update('a', output, widened);
