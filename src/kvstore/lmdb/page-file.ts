@@ -5,6 +5,7 @@
 
 import type { FileHandle } from 'node:fs/promises';
 import { assert } from '../../base/assert.ts';
+import { reportStartProgress } from '../../base/start-progress.ts';
 import { NEW_PAGE_BYTES } from './pages.ts';
 
 /** Size of one write. */
@@ -93,6 +94,7 @@ export class PageFile {
 
   async #writeChunk(chunk: Buffer, sizeBytes: number, position: number): Promise<void> {
     await writeAll(this.#file, chunk.subarray(0, sizeBytes), position);
+    reportStartProgress();
     if (chunk.length === CHUNK_BYTES) this.#free.push(chunk);
     this.#unsyncedBytes += sizeBytes;
     if (this.#unsyncedBytes < (this.#isBackground ? BACKGROUND_SYNC_BYTES : SYNC_BYTES)) return;

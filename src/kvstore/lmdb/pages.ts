@@ -17,6 +17,7 @@
  */
 
 import { readSync } from 'node:fs';
+import { reportStartProgress } from '../../base/start-progress.ts';
 
 /**
  * The page size of new files, on every machine. Existing files may have larger pages: kvorum 0.2
@@ -340,6 +341,7 @@ function checkOrder(
 function readPages(file: number, pageBytes: number, number: number, count: number): Buffer {
   const bytes = Buffer.allocUnsafe(count * pageBytes);
   const read = readSync(file, bytes, 0, bytes.length, number * pageBytes);
+  reportStartProgress();
   if (read < bytes.length) throw new CorruptPageError(`the file ends within page ${number}`);
   return bytes;
 }

@@ -5,6 +5,7 @@
 
 import { crc32 } from 'node:zlib';
 import { type ByteMap, type SnapshotInfo, Table } from '../../../include/kvstore.ts';
+import { reportStartProgress } from '../../base/start-progress.ts';
 import { ALL_PAIRS } from '../map/pair-cursor.ts';
 import { isAuthContent } from '../state/auth-table.ts';
 import { decodeState, isStateKey } from '../state/store-state.ts';
@@ -54,6 +55,7 @@ export function hashMap(map: ByteMap): number {
   for (const table of HASHED_TABLES) {
     map.scan(table, ALL_PAIRS, (key, value) => {
       if (isHashed(table, key)) hash = crc32(value, crc32(key, hash));
+      reportStartProgress();
       return true;
     });
   }
