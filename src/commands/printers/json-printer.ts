@@ -231,8 +231,10 @@ function resultJson({ kind, result }: TxnOpResult): Json {
   }
 }
 
-/** A watch can move between nodes, so its header has only the revision. */
-/** @param compactRevision set for a cancellation; 0 if no compaction caused it */
+/**
+ * A watch can move between nodes, so its header has only the revision.
+ * @param compactRevision set for a cancellation; 0 if no compaction caused it
+ */
 function watchJson(
   revision: number,
   events: readonly WatchEvent[],

@@ -9,6 +9,7 @@ import { parseNodesConf } from '../../../node/peers/nodes-conf.ts';
 import { CONFLICT_NAME } from '../../../node/start/standing-files.ts';
 import { describeOutgrown } from '../../../server/bootstrap/outdated-list.ts';
 import { MEMBER_FILES } from '../../../server/bootstrap/replica-state.ts';
+import { quoteShellWord } from '../../line/shell-tokenizer.ts';
 import { type Caller, clusterText, endpointOf, type Home, type Source } from './facts.ts';
 import { isLearner } from './seats.ts';
 
@@ -35,7 +36,7 @@ export function shellLine(words: readonly Word[]): string {
 
 function quote(word: Word): string {
   if (typeof word !== 'string') return `"\${${word.variable}:?}"`;
-  return /^[\w%+,./:@-][\w%+,./:=@-]*$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+  return quoteShellWord(word);
 }
 
 /** Returns a member's data directory, or a variable for it. */
