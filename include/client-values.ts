@@ -94,10 +94,15 @@ export type WriteOptions = CallOptions & Pick<PutOptions, 'lease' | 'ttlSeconds'
 export type UpdateOptions = WriteOptions & {
   /**
    * The exact mode of a JSON collection. The function receives the stored JSON instead of the
-   * schema's output, even if the schema rejects it. Its result is validated and stored as it is.
+   * schema's output, and its result is validated and stored as it is.
    * Declare options in a variable `as const`, or the function has the wrong types. Default: false.
    */
   readonly raw?: boolean;
+  /**
+   * With `raw`, also passes a stored value that the schema rejects, so that the function can repair
+   * it. That value may not have the declared type. Default: false.
+   */
+  readonly repair?: boolean;
 };
 
 /** The result of `update`. */
@@ -211,7 +216,7 @@ export type SchemaCollection<T, Input> = Omit<Collection<T>, 'put' | 'create' | 
     <Use extends 'declared' = never>(
       key: string,
       change: ByUse<Use, Edit<T>, Edit<Stored<Input>>>,
-      options: WriteOptions & { readonly raw: ByUse<Use, false, true> },
+      options: WriteOptions & { readonly raw: ByUse<Use, false, true>; readonly repair?: boolean },
     ): Promise<Updated<ByUse<Use, T, Stored<Input>>>>;
     <_Use extends 'declared' = never>(
       key: string,

@@ -59,6 +59,8 @@ export function jsonCodec<T>(schema: Schema<T> | undefined): Codec<T> {
   return codec;
 }
 
+type UpdateMode = { readonly prefix: string; readonly isRaw: boolean; readonly repairs: boolean };
+
 /**
  * Runs the function of an update on stored bytes. Returns its result, and the bytes to store.
  * @throws InvalidValueError, or what `change` throws
@@ -68,7 +70,7 @@ export async function applyChange<T>(
   codec: Codec<T>,
   stored: Buffer | undefined,
   change: (current: T | undefined) => Promise<T>,
-  { prefix, isRaw }: { readonly prefix: string; readonly isRaw: boolean },
+  { prefix, isRaw, repairs }: UpdateMode,
 ): Promise<{ value: T; bytes: Buffer }> {
   if (stored === undefined || !(PARSE in codec)) {
     const value = await change(stored && (await decode(stored)));
@@ -82,7 +84,7 @@ export async function applyChange<T>(
     });
   try {
     const [before, parse] = [decodeText(stored), (codec as JsonCodec<T>)[PARSE]];
-    // The raw mode validates only the result, so that it can repair a value.
+    if (isRaw && !repairs) await parse(before);
     const read: T = isRaw ? JSON.parse(before) : await parse(before);
     const attempt: JsonUpdate<T> = { source: parseSource(before), read, parse, change: watched };
     const { value, text } =

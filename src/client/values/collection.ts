@@ -20,7 +20,13 @@ import { unlessAborted } from '../../base/abort.ts';
 import { notify } from '../operations/callbacks.ts';
 import { backOff } from '../operations/retry.ts';
 import { runtimeOf } from '../operations/runtime.ts';
-import { checkType, type Fields, knownOptions, TYPES } from '../requests/argument-checks.ts';
+import {
+  checkType,
+  type Fields,
+  invalidArgument,
+  knownOptions,
+  TYPES,
+} from '../requests/argument-checks.ts';
 import { CALL_FIELDS, GET_FIELDS, VIEW_FIELDS } from '../requests/option-fields.ts';
 import { applyChange, typedKey } from './codecs.ts';
 import { openLiveView } from './live-view.ts';
@@ -31,7 +37,11 @@ const { lease, number, signal, string } = TYPES;
 const READ_FIELDS: Fields = { ...GET_FIELDS, ...CALL_FIELDS };
 const LIST_FIELDS: Fields<ListOptions> = { ...GET_FIELDS, ...CALL_FIELDS, limit: number };
 const WRITE_FIELDS: Fields<WriteOptions> = { ...CALL_FIELDS, lease, ttlSeconds: number };
-const UPDATE_FIELDS: Fields<UpdateOptions> = { ...WRITE_FIELDS, raw: TYPES.boolean };
+const UPDATE_FIELDS: Fields<UpdateOptions> = {
+  ...WRITE_FIELDS,
+  raw: TYPES.boolean,
+  repair: TYPES.boolean,
+};
 const CHANGE_FIELDS: Fields<ChangeOptions> = {
   startRevision: number,
   signal,
@@ -134,8 +144,10 @@ async function update<T>(
   typed: TypedKey<T>,
   codec: Codec<T>,
   change: (current: T | undefined) => T | Promise<T>,
-  { raw: isRaw = false, ...options }: UpdateOptions,
+  { raw: isRaw = false, repair: repairs = false, ...options }: UpdateOptions,
 ): Promise<Updated<T>> {
+  if (repairs && !isRaw) throw invalidArgument('the option repair needs raw: true');
+  const mode = { prefix, isRaw, repairs };
   const { client, key } = typed;
   const { lease: _lease, ttlSeconds: _ttlSeconds, ...call } = options;
   const run = async (current: T | undefined): Promise<T> => {
@@ -145,7 +157,7 @@ async function update<T>(
   for (let conflictCount = 0; ; conflictCount += 1) {
     const pair = await client.get(key, call);
     const history = runtimeOf(client).restoredSignal();
-    const { value, bytes } = await applyChange(typed, codec, pair?.value, run, { prefix, isRaw });
+    const { value, bytes } = await applyChange(typed, codec, pair?.value, run, mode);
     if (history.aborted) continue;
     if (pair?.value.equals(bytes)) return { value, revision: pair.modRevision };
     const expected = { modRevision: pair?.modRevision ?? 0 };

@@ -38,18 +38,21 @@ t.test('raw passes the stored JSON once, and stores the result', async (t) => {
     invalid,
   );
   await t.rejects(
-    updated('[{}]', (old) => old, schema, RAW),
+    updated('[{}]', () => [], schema, RAW),
     invalid,
   );
   t.equal(
-    await updated('[{"x":1}]', ([old]) => [{ ...old, ms: 1 }], schema, RAW),
+    await updated('[{"x":1}]', ([old]) => [{ ...old, ms: 1 }], schema, { ...RAW, repair: true }),
     '[{"x":1,"ms":1}]',
     'a repair',
   );
   await t.rejects(
-    updated('[{}]', () => [], schema),
+    updated('[{}]', () => [], schema, { repair: true }),
+    /needs raw/,
+  );
+  await t.rejects(
+    updated('[{}]', (old) => old, schema, { ...RAW, repair: true }),
     invalid,
-    'only with raw',
   );
 });
 

@@ -119,7 +119,7 @@ export async function updateRaw(client: ConnectedClient): Promise<void> {
   const output = (old?: z.output<typeof Route>): z.output<typeof Route> => old!;
   // @ts-expect-error: the function receives and returns the input
   await routes.update('a', output, { raw: true });
-  const exact = { raw: true, timeoutMs: 1 } as const;
+  const exact = { raw: true, repair: true } as const;
   await routes.update('a', (old) => ({ ...old!, tags: old!.tags.trim() }), exact);
   // This correct call has the same types as one whose variable holds `raw: true`.
   const widened = { raw: false, timeoutMs: 1 };
