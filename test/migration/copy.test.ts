@@ -177,6 +177,8 @@ t.test('a cutover that would lose something is refused before the fence', async 
   const { endpoint, etcd, member, ctl, start, migrate } = await startPair(t, ['--enable-v2']);
   const cutover = '--cutover --discard-v2-keys';
   t.match(await migrate('--cutover'), { code: 0 }, 'an empty v2 store is no obstacle');
+  await ctl('alarm disarm');
+  t.match(await migrate('--cutover'), { code: 1, errorOutput: 'kvorum was promoted earlier' });
   t.match(await migrate('--abort'), { code: 0 });
   await fetch(`http://${endpoint}/v2/keys/leader?value=1`, { method: 'PUT' });
   t.match(await migrate('--cutover'), { code: 1, errorOutput: /has v2 keys.*--discard-v2-keys/ });

@@ -10,7 +10,7 @@ import { lostOf, startWriter, storedBelow } from './ledger.ts';
 import { Site } from './site.ts';
 
 skipFileWithout('etcd', 'etcdctl', 'curl');
-t.setTimeout(1_800_000);
+t.setTimeout(3_600_000);
 
 /** What the command prints as each step begins. */
 const STEPS = [

@@ -36,9 +36,8 @@ export class Fence {
   }
 
   /** Throws unless this fence stands, and etcd has no other alarms than this copy's. */
-  async confirm(): Promise<void> {
+  async confirm(remedy: string): Promise<void> {
     if ((await this.list()).includes(this.#id)) return;
-    const remedy = 'stop whatever disarms its alarms, and run this command again';
     throw new CommandError(ExitCode.Error, `etcd is no longer fenced: ${remedy}`);
   }
 

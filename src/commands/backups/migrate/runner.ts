@@ -24,6 +24,11 @@ const RECONCILE_MS = 5_000;
 /** The source is fenced once catching up takes less than this many milliseconds. */
 const FENCE_LAG_MS_MAX = 500;
 
+/** The remedies for a fence that was lifted by hand: before the promotion, and after it. */
+const DISARMED = 'stop whatever disarms its alarms, and run this command again';
+const BOTH_WRITABLE =
+  'kvorum was promoted earlier and may lack writes: use --abort, or restore a new snapshot';
+
 const MANUAL_ABORT =
   'if no client has written to kvorum, stop all its members and run `etcdctl alarm disarm`';
 
@@ -88,9 +93,12 @@ export async function cutOver(
     throw new CommandError(ExitCode.Error, `the destination is not a read-only copy: ${remedy}`);
   }
   const done = 'cutover complete: stop etcd before any client writes to kvorum';
-  if (claim.phase !== CopyPhase.Following) return { text: done };
-  task.log(`To give this cutover up, run: ${options.abortCommand}`);
   const fence = new Fence(channel, claim);
+  if (claim.phase !== CopyPhase.Following) {
+    await task.retry('the source', () => fence.confirm(BOTH_WRITABLE));
+    return { text: done };
+  }
+  task.log(`To give this cutover up, run: ${options.abortCommand}`);
   const inspect = async (): Promise<string> => {
     if (!options.discardsV2Keys) await refuseV2Keys(channel);
     return readAuthVersion(channel);
@@ -115,7 +123,7 @@ export async function cutOver(
     await task.retry('the source', () => fence.raise());
     task.log('etcd is fenced: replaying the rest');
     await reconcile();
-    await task.retry('the source', () => fence.confirm());
+    await task.retry('the source', () => fence.confirm(DISARMED));
     const { revision, keyCount } = migration.position;
     task.log('promoting the copy');
     await task.retry('the destination', () => copy.promote(revision, keyCount));
