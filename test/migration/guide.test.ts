@@ -12,7 +12,7 @@ import { guideBlock, HOSTS, Site, type Unit } from './site.ts';
 
 skipFileWithout('etcd', 'etcdctl', 'curl');
 skipFile(needsAll({ root: process.getuid?.() === 0 }));
-t.setTimeout(1_800_000);
+t.setTimeout(1_500_000);
 
 const NAMESPACE = '/api/v1/namespaces/default';
 

@@ -1,4 +1,4 @@
-/** Kills the command, etcd's leader and the copy's leader at each step of a cutover. */
+/** Kills a process at each step of a cutover. Importing this file starts the clusters. */
 
 import t from 'tap';
 import { KVService } from '../../src/etcd/schema/kv.ts';
@@ -10,7 +10,7 @@ import { lostOf, startWriter, storedBelow } from './ledger.ts';
 import { Site } from './site.ts';
 
 skipFileWithout('etcd', 'etcdctl', 'curl');
-t.setTimeout(3_600_000);
+t.setTimeout(1_500_000);
 
 /** What the command prints as each step begins. */
 const STEPS = [
@@ -25,7 +25,9 @@ const STEPS = [
   'cutover complete',
 ];
 
-const VICTIMS = ['the command', 'etcd', 'kvorum-copy'] as const;
+/** The command, or the leader of a unit. */
+type Victim = 'the command' | 'etcd' | 'kvorum-copy';
+
 const CUTOVER = 'kvorum migrate $BOTH --cutover';
 
 const site = await Site.start(t);
@@ -48,7 +50,7 @@ await site.startCopy();
 async function disturb(
   script: string,
   step: string,
-  victim: (typeof VICTIMS)[number],
+  victim: Victim,
 ): Promise<Child> {
   const isMember = victim !== 'the command';
   const host = isMember ? await until(() => site.leaderOf(victim), { pause: nextPoll }) : '';
@@ -68,7 +70,7 @@ async function writable(): Promise<string[]> {
   return [...(isFenced ? [] : ['etcd']), ...(status.includes('read-only copy') ? [] : ['kvorum'])];
 }
 
-for (const victim of VICTIMS) {
+export function testKillsOf(victim: Victim): void {
   for (const step of STEPS) {
     t.test(`a cutover finishes after ${victim} is killed at "${step}"`, async (t) => {
       const { errorOutput } = await disturb(CUTOVER, step, victim);

@@ -1,0 +1,5 @@
+/** A cutover survives `kill -9` of the copy's leader. */
+
+import { testKillsOf } from './kills.ts';
+
+testKillsOf('kvorum-copy');
