@@ -158,7 +158,7 @@ t.test('no watch starts far behind, and no failed request is repeated', async (t
     { input: new PassThrough(), output: sink, errorOutput: sink },
     {},
   );
-  const task = new Task(terminal, new AbortController().signal, 60_000);
+  const task = new Task(terminal, new AbortController().signal, true);
   const copy = new CopyWriter(client, (await claimCopy(client, CopyAction.Claim))!);
   const migration = new Migration(task, source, createKvorumSide(client), copy);
   await etcd.write([put('a', '')]);

@@ -84,9 +84,6 @@ const CONNECTION_FLAGS = ['from', 'endpoints', 'insecure-transport'].concat(
   ]),
 );
 
-/** Milliseconds for which --verify and --abort wait for a cluster: enough for an election. */
-const PATIENCE_MS = 15_000;
-
 type Argv = ArgumentsCamelCase<InferredOptionTypes<typeof MIGRATE_FLAGS>>;
 
 export const command: Command = defineCommand({
@@ -142,8 +139,7 @@ function migrate(context: CommandContext, argv: Argv, clusters: Clusters): Promi
     inOneHistory(clusters.client, outer, async (signal) => {
       const { abortCutover, compareOnly, cutOver, follow } = await import('./migrate/runner.ts');
       const { Task } = await import('./migrate/task.ts');
-      const patienceMs = argv.verify || argv.abort ? PATIENCE_MS : Number.POSITIVE_INFINITY;
-      const task = new Task(context.terminal, signal, patienceMs);
+      const task = new Task(context.terminal, signal, argv.verify === true || argv.abort === true);
       try {
         if (argv.verify) return await compareOnly(task, clusters);
         if (argv.abort) return await abortCutover(task, clusters);

@@ -9,6 +9,9 @@ import { isUnavailable, retryTransient } from '../transfer/retry.ts';
 const DRAW_MS = 100;
 const REPORT_MS = 30_000;
 
+/** Milliseconds for which a brief task waits for a cluster: enough for an election. */
+const PATIENCE_MS = 15_000;
+
 /** The name of a cluster in messages. */
 export type ClusterName = 'the source' | 'the destination' | 'a cluster';
 
@@ -18,22 +21,22 @@ export class Task {
   readonly #stopped: AbortController = new AbortController();
   readonly #terminal: Terminal;
   readonly #line: ProgressLine;
-  readonly #patienceMs: number;
+  readonly #isBrief: boolean;
   readonly #warnings: Set<string> = new Set();
   #step = '';
-  #reportedMs = 0;
+  #reportedMs: number = performance.now();
 
-  /** @param patienceMs how long a request is retried while its cluster is unavailable */
-  constructor(terminal: Terminal, signal: AbortSignal, patienceMs: number) {
+  /** @param isBrief it gives up on an unavailable cluster, and does not announce each step */
+  constructor(terminal: Terminal, signal: AbortSignal, isBrief: boolean) {
     this.signal = AbortSignal.any([signal, this.#stopped.signal]);
     this.#terminal = terminal;
     this.#line = new ProgressLine(terminal);
-    this.#patienceMs = patienceMs;
+    this.#isBrief = isBrief;
   }
 
   /** Runs `attempt` until it succeeds or fails for good. */
   retry<T>(serverName: ClusterName, attempt: () => Promise<T>): Promise<T> {
-    const untilMs = performance.now() + this.#patienceMs;
+    const untilMs = performance.now() + (this.#isBrief ? PATIENCE_MS : Number.POSITIVE_INFINITY);
     const onWarning = (text: string): void => this.log(text);
     return retryTransient({ serverName, signal: this.signal, onWarning }, () =>
       attempt().catch((error: unknown) => {
@@ -43,12 +46,12 @@ export class Task {
     );
   }
 
-  /** Shows progress, at once if the step is new. Throws if the task has been cancelled. */
+  /** Shows progress. Throws if the task has been cancelled. */
   report(step: string, text: string): void {
     this.signal.throwIfAborted();
     const nowMs = performance.now();
     const pauseMs = this.#line.isTty ? DRAW_MS : REPORT_MS;
-    if (step === this.#step && nowMs - this.#reportedMs < pauseMs) return;
+    if ((this.#isBrief || step === this.#step) && nowMs - this.#reportedMs < pauseMs) return;
     this.#step = step;
     this.#reportedMs = nowMs;
     this.#line.show(`${step}${text}`);
