@@ -249,7 +249,7 @@ export class Applier {
         return lessor.leaseChanged(command.body.id);
       case FrameType.Copy:
         if ('id' in command.body) lessor.leaseChanged(command.body.id);
-        return lessor.setPaused(this.#options.store.copy.isFollowing());
+        return lessor.followCopy(this.#options.store.copy);
       case FrameType.SessionOpen:
         if (outcome.kind === 'done' && 'session' in outcome.result) {
           lessor.sessionOpened(outcome.result.session);

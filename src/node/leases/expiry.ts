@@ -58,7 +58,7 @@ export class Expiry {
     const isLeading = raft.role === Role.Leader && !health.isCorrupt;
     unlessCorrupt(() => {
       this.lessor.setTerm(isLeading ? raft.term : NO_TERM);
-      this.lessor.setPaused(store.copy.isFollowing());
+      this.lessor.followCopy(store.copy);
     }, undefined);
   }
 

@@ -100,6 +100,7 @@ export class Lessor {
   #term: Term = NO_TERM;
   #expiringCount = 0;
   #isPaused = false;
+  #isPromoted = false;
 
   constructor(options: LessorOptions) {
     this.#options = options;
@@ -122,8 +123,19 @@ export class Lessor {
     this.#reload();
   }
 
-  /** Stops or resumes the expiry of leases, not of sessions. A change restarts all deadlines. */
-  setPaused(isPaused: boolean): void {
+  /**
+   * Pauses the expiry of leases, not of sessions, while their holders renew them at a copy's
+   * source. After the promotion, the first write or renewal shows that they have arrived.
+   */
+  followCopy(copy: Pick<Store['copy'], 'isFollowing' | 'isDemotable'>): void {
+    const isPromoted = copy.isDemotable();
+    if (isPromoted && this.#isPromoted) return;
+    this.#isPromoted = isPromoted;
+    this.#setPaused(isPromoted || copy.isFollowing());
+  }
+
+  /** A change restarts all deadlines. */
+  #setPaused(isPaused: boolean): void {
     if (isPaused === this.#isPaused) return;
     this.#isPaused = isPaused;
     this.#reload();
@@ -205,6 +217,7 @@ export class Lessor {
    * @returns the TTL in seconds, or 0 if the lease is gone or its expiry has been proposed
    */
   renew(id: bigint): number {
+    if (this.#isPromoted) this.#setPaused(false);
     const lease = this.#find(id);
     if (lease === undefined || lease.isExpiring) return 0;
     const nowMs = this.#options.clock.nowMs();

@@ -98,6 +98,7 @@ export class MemberMaintenance {
       isLeader: () => raft.role === Role.Leader,
       compact: (revision) =>
         !store.copy.isFollowing() &&
+        !store.copy.isDemotable() &&
         proposer.propose({ type: FrameType.Compact, body: { revision, physical: false } }),
     });
   }

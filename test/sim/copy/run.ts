@@ -31,7 +31,7 @@ export const Property = {
   Equal: 'a copy has the keys of its source',
   NoHistory: 'only a migration changes a copy',
   Epoch: 'only the latest epoch promotes a copy',
-  Progress: 'a calm cluster converges, and expires its leases unless it is a copy',
+  Progress: 'a calm cluster converges, and expires its leases once a client has written',
 } as const;
 
 /** A copy may skip revisions, so members are compared with the source, not with each other. */
@@ -52,7 +52,9 @@ export function runCopy(seed: number, options: RunOptions = {}): Promise<Recover
     for (const mayPromote of [false, false, true])
       await runBursts(world, random, cluster, (store) => migration.burst(store, mayPromote));
     const isBusy = (store: Store): boolean =>
-      !store.copy.isFollowing() && LEASES.some((id) => store.lease(id) !== undefined);
+      !store.copy.isFollowing() &&
+      !store.copy.isDemotable() &&
+      LEASES.some((id) => store.lease(id) !== undefined);
     await converge(world, cluster, Property.Progress, isBusy);
   });
 }
