@@ -15,6 +15,7 @@ import { Task } from '../../src/commands/backups/migrate/task.ts';
 import { createTerminal } from '../../src/commands/terminal/terminal.ts';
 import { AuthService } from '../../src/etcd/schema/auth.ts';
 import { KVService } from '../../src/etcd/schema/kv.ts';
+import { LeaseService } from '../../src/etcd/schema/lease.ts';
 import { MaintenanceService } from '../../src/etcd/schema/maintenance.ts';
 import { UnavailableError } from '../../src/server/discovery/registry.ts';
 import { Child } from '../child.ts';
@@ -60,7 +61,7 @@ async function startPair(t: Test, etcdFlags: string[] = [], flags: string[] = []
 }
 
 t.test('a copy makes no history of its own until the cutover', async (t) => {
-  const { cluster, client, etcd, run, migrate } = await startPair(
+  const { cluster, client, etcd, member, run, migrate } = await startPair(
     t,
     [],
     ['--auto-compaction-retention=1s'],
@@ -84,6 +85,11 @@ t.test('a copy makes no history of its own until the cutover', async (t) => {
 
   t.match(await migrate('--cutover'), { code: 0, output: 'cutover complete' });
   await t.rejects(etcd.write([put('a', '2')]), /corrupt cluster/);
+  clearInterval(renewals);
+  const left = async () => (await member.call(LeaseService.LeaseTimeToLive, { ID: 7n })).TTL;
+  await until(async () => (await left()) < -1, { pause: nextPoll });
+  t.match(await client.status(), { revision: 3, compactRevision: 0 }, 'until a client arrives');
+  await client.keepAliveLease(7n);
   await until(async () => (await client.get('leased')) === undefined, { pause: nextPoll });
   t.match(await migrate('--abort'), { code: 1, errorOutput: 'changed since the cutover' });
   await t.rejects(etcd.write([put('a', '2')]), /corrupt cluster/);
@@ -137,6 +143,18 @@ t.test(
     }
   },
 );
+
+t.test('a compacted clean-up does not cost a later put its version', async (t) => {
+  const { client, etcd, member, migrate } = await startPair(t);
+  for (const part of 'abcdef')
+    await etcd.write(Array.from({ length: 100 }, (_, slot) => put(`old/${part}${slot}`, '')));
+  await migrate('--until-equal');
+  for (const write of [remove('old/', 'old0'), put('a', '2'), put('a', '3')])
+    await etcd.write([write]);
+  await member.call(KVService.Compact, { revision: await etcd.revision(), physical: true });
+  t.match(await migrate('--until-equal'), { code: 0 });
+  t.match(await client.get('a'), { version: 3 });
+});
 
 t.test('no watch starts far behind, and no failed request is repeated', async (t) => {
   const { client, etcd } = await startPair(t);
@@ -200,9 +218,9 @@ t.test('a cutover that would lose something is refused before the fence', async 
   await ctl('role delete late');
 
   await t.resolves(etcd.grantLease(0x99n, 600), 'etcd accepts writes');
-  t.match(await migrate('--verify'), { code: 1, output: 'lease 99: only in the source' });
+  t.match(await migrate('--verify'), { code: 0, errorOutput: 'lease 99: only in the source' });
   t.match(await migrate(cutover), { code: 0 });
-  t.match(await migrate('--verify'), { code: 0 });
+  t.match(await migrate('--verify'), { code: 0, errorOutput: /^$/ });
 });
 
 t.test('a copy of another cluster is refused before anything is written', async (t) => {

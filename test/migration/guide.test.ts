@@ -32,6 +32,8 @@ async function moveAndReturn(t: Test, site: Site, settle: (unit: Unit) => Promis
   t.match(await cutover.outcome(), { code: 0, output: 'cutover complete' }, 'the cutover succeeds');
   t.notMatch(await site.run(guideBlock('enable kvorum')), 'read-only copy');
   await settle('kvorum');
+  const abort = site.run('kvorum migrate $(echo $BOTH | sed "s|$COPY|$ETCD|") --abort');
+  await t.rejects(abort, /kvorum itself serves/);
   const members = await site.run('etcdctl --endpoints $ETCD $TLS member list');
   for (const url of site.urls('etcd')) t.match(members, url, "kvorum advertises etcd's address");
   await site.run(guideBlock('back.db'));

@@ -39,7 +39,7 @@ const put = async (key: string, more = {}): Promise<string> => {
 // A snapshot must outlast the HTTP/2 window, for a kill to interrupt it.
 for (let slot = 0; slot < 12; slot += 1) await put(`large/${slot}`, { value: Buffer.alloc(1e6) });
 const writer = startWriter(t, async (number) => {
-  const { ID } = await etcd.member().call(LeaseService.LeaseGrant, { TTL: 280 });
+  const { ID } = await etcd.member().call(LeaseService.LeaseGrant, { TTL: 2 });
   await put(`leased/${number}`, { lease: ID });
   if (number % 4 > 0) await etcd.member().call(LeaseService.LeaseRevoke, { ID });
   return put(`data/${number}`);
@@ -47,11 +47,7 @@ const writer = startWriter(t, async (number) => {
 await site.startCopy();
 
 /** Runs a script, and kills the victim at a step. A killed member returns after the script. */
-async function disturb(
-  script: string,
-  step: string,
-  victim: Victim,
-): Promise<Child> {
+async function disturb(script: string, step: string, victim: Victim): Promise<Child> {
   const isMember = victim !== 'the command';
   const host = isMember ? await until(() => site.leaderOf(victim), { pause: nextPoll }) : '';
   const command = site.spawn(`exec ${script}`);
@@ -79,7 +75,7 @@ export function testKillsOf(victim: Victim): void {
       t.strictSame(await writable(), ['kvorum']);
       const stored = await storedBelow(site.channel('kvorum-copy'), 'data/');
       t.strictSame(lostOf(writer.acknowledged, stored), []);
-      t.match(await site.run('kvorum migrate $BOTH --verify'), 'equal at revision');
+      t.match(await site.run('kvorum migrate $BOTH --verify 2>&1'), /^(?!.*Warning).*equal at/s);
       await site.run(/give this cutover up, run: (.*)/.exec(errorOutput)![1]!);
       await writer.progress();
     });

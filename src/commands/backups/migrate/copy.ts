@@ -85,6 +85,11 @@ export class CopyWriter implements Writer {
     }
   }
 
+  /** Throws if a later run has taken over. No lease has the ID 0, so nothing changes. */
+  async checkEpoch(): Promise<void> {
+    await this.dropLease(0n);
+  }
+
   compact(revision: number): Promise<void> {
     return this.#send({ action: CopyAction.Compact, revision });
   }

@@ -1,6 +1,6 @@
 /**
  * A gRPC connection to one member of an etcd cluster at a time. A transient failure rejects with
- * UnavailableError, and the next call goes to the next member. The caller decides whether to retry.
+ * UnavailableError, and the caller decides whether to retry. A member that has failed is replaced.
  */
 
 import { type ClientHttp2Session, connect, type IncomingHttpHeaders } from 'node:http2';
@@ -31,12 +31,12 @@ const TRANSIENT_CODES: readonly number[] = [
   GrpcCode.Canceled,
 ];
 
-/** Transient errors that etcd reports with other codes. */
-const TRANSIENT_TEXTS: readonly RegExp[] = [
-  /too many requests|per second on each member/,
-  /invalid auth token|auth store is old/,
-  /proposal dropped|server stopped|raft: stopped|context (canceled|deadline)/,
-];
+/** Failures of a member that etcd reports with other codes. */
+const TRANSIENT_TEXT = /server stopped|raft: stopped|context (canceled|deadline)/;
+
+/** Failures after which the member is worth keeping: replacing its watch can cost a snapshot. */
+const BUSY_TEXT = /too many requests|per second on each member|leader changed|proposal dropped/;
+const TOKEN_TEXT = /invalid auth token|auth store is old/;
 
 /** How to reach an etcd cluster. */
 export type EtcdOptions = {
@@ -89,7 +89,7 @@ export class EtcdChannel {
   }
 }
 
-/** One connection. It closes at the first transient failure. */
+/** One connection. It closes when its member fails. */
 export class EtcdMember {
   readonly origin: string;
   readonly #login: EtcdOptions['login'];
@@ -166,13 +166,20 @@ export class EtcdMember {
   /** Closes the connection, and returns the error for a transient failure. */
   fail(cause: unknown): Error {
     this.close();
+    return this.#unavailable(cause);
+  }
+
+  #unavailable(cause: unknown): Error {
     return unavailableError({ url: this.origin, serverName: 'etcd' }, cause);
   }
 
   /** Returns the error for a status other than OK. */
   errorOf(call: string, status: number, text: string): Error {
-    if (TRANSIENT_CODES.includes(status) || TRANSIENT_TEXTS.some((each) => each.test(text)))
-      return this.fail(text);
+    if (TOKEN_TEXT.test(text) || BUSY_TEXT.test(text)) {
+      if (TOKEN_TEXT.test(text) || call === AuthService.Authenticate.name) this.#token = undefined;
+      return this.#unavailable(text);
+    }
+    if (TRANSIENT_CODES.includes(status) || TRANSIENT_TEXT.test(text)) return this.fail(text);
     const isDenied = /permission denied|user name is empty/.test(text);
     const remedy = isDenied ? ': give --etcd-user or --etcd-cert of a user with the root role' : '';
     return new EtcdRejection(status, `etcd at ${this.origin} rejected ${call}: ${text}${remedy}`);

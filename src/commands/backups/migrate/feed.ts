@@ -7,18 +7,18 @@
 import { WatchError } from '../../../../include/client.ts';
 import { groupByRevision } from '../transfer/mirror.ts';
 import { isUnavailable } from '../transfer/retry.ts';
-import { type Revision, type Side, sizeOf } from './side.ts';
+import { numberOf, type Revision, type Side, sizeOf } from './side.ts';
 
 /** The most memory for revisions that wait for the destination. */
 export const QUEUED_BYTES_MAX: number = 256 * 1024 * 1024;
 
-/** The feed ends if this process, or a watch that owes revisions, stands still for this long. */
+/** The feed ends if this process stands still, or a revision is overdue, for this long. */
 const STALL_MS_MAX = 5_000;
 
 /** The source's revisions from a start on. Close it when done. */
 export class Feed {
-  /** Whether it has ended because the destination was too slow. */
-  hasOverflowed = false;
+  /** Whether it has ended because the network or the destination was too slow. */
+  wasTooSlow = false;
   readonly #ended: AbortController = new AbortController();
   readonly #queue: Revision[] = [];
   #queuedBytes = 0;
@@ -39,15 +39,15 @@ export class Feed {
     return this.#ended.signal.aborted && this.#queue.length === 0;
   }
 
-  /** Waits for revisions that the source is known to have. Returns none if the feed has ended. */
-  async take(): Promise<readonly Revision[]> {
-    if (this.#queue.length === 0 && !this.#ended.signal.aborted) {
-      const timer = setTimeout(() => this.close(), STALL_MS_MAX);
+  /** Waits for a revision that the source has, and takes all. Returns fewer if the feed ends. */
+  async take(target: number): Promise<readonly Revision[]> {
+    const timer = setTimeout(() => this.#giveUp(), STALL_MS_MAX);
+    while (numberOf(this.#queue.at(-1) ?? []) < target && !this.#ended.signal.aborted) {
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
       });
-      clearTimeout(timer);
     }
+    clearTimeout(timer);
     this.#queuedBytes = 0;
     return this.#queue.splice(0);
   }
@@ -55,6 +55,11 @@ export class Feed {
   close(): void {
     this.#ended.abort();
     this.#wake();
+  }
+
+  #giveUp(): void {
+    this.wasTooSlow = true;
+    this.close();
   }
 
   async #read(source: Pick<Side, 'changes'>, startRevision: number): Promise<void> {
@@ -69,8 +74,7 @@ export class Feed {
         for (const revision of groupByRevision(events)) this.#queue.push(revision);
         this.#queuedBytes += sizeOf(events);
         this.#wake();
-        this.hasOverflowed = this.#queuedBytes > QUEUED_BYTES_MAX;
-        if (this.hasOverflowed) break;
+        if (this.#queuedBytes > QUEUED_BYTES_MAX) return this.#giveUp();
       }
     } catch (error) {
       const isExpected = signal.aborted || error instanceof WatchError || isUnavailable(error);

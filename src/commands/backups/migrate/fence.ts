@@ -74,6 +74,14 @@ export class Fence {
   }
 }
 
+/** Throws if kvorum has already taken over the address at which etcd is expected. */
+export async function refuseSelf(channel: EtcdChannel, clusterId: bigint): Promise<void> {
+  const member = channel.member();
+  if ((await member.call(MaintenanceService.Alarm)).header?.cluster_id !== clusterId) return;
+  const remedy = 'keep it if the migration is complete, or else stop it and start etcd there';
+  throw new CommandError(ExitCode.Error, `kvorum itself serves ${member.origin}: ${remedy}`);
+}
+
 /** Returns a text that changes with users and roles. On etcd 3.4, it does not cover passwords. */
 export async function readAuthVersion(channel: EtcdChannel): Promise<string> {
   const member = channel.member();

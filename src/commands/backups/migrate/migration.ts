@@ -83,7 +83,7 @@ export class Migration {
     this.#lag.sample(target, this.#writer.revision);
     do {
       if (this.#feed?.isExhausted() !== false) await this.#resume();
-      else if (this.#writer.revision < target) await this.#replayFeed(this.#feed);
+      else if (this.#writer.revision < target) await this.#replayFeed(this.#feed, target);
       this.#lag.sample(target, this.#writer.revision);
       this.#task.report('', lagText(this.#lag, this.#writer.revision));
     } while (this.#writer.revision < target);
@@ -106,12 +106,12 @@ export class Migration {
     return revision;
   }
 
-  async #replayFeed(feed: Feed): Promise<void> {
-    const revisions = await feed.take();
+  async #replayFeed(feed: Feed, target: number): Promise<void> {
+    const revisions = await feed.take(target);
     if (revisions.length === 0) return;
     this.#hasBacklog = false;
     await this.#replay(revisions);
-    if (!feed.hasOverflowed) this.#snapshotCount = 0;
+    if (!feed.wasTooSlow) this.#snapshotCount = 0;
   }
 
   /** Replaces a feed that has ended. A watch that failed with a backlog is not tried again. */

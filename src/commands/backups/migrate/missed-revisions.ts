@@ -39,6 +39,10 @@ async function* withDeletions(
   vanished: readonly Buffer[],
 ): AsyncGenerator<Revision> {
   let [next, doneCount] = [after + 1, 0];
+  // A large revision is replayed without its metadata, so the bulk goes where nothing is stored.
+  let emptyCount = image.compactRevision - after;
+  for await (const stored of vanished.length > 0 ? storedRevisions(image, after) : [])
+    if (numberOf(stored) <= image.compactRevision) emptyCount -= 1;
   /** Takes the deletions for the revision `next`. The last compacted revision takes the rest. */
   const deletions = (wanted: number): WatchEvent[] => {
     const end = next === image.compactRevision ? undefined : doneCount + Math.max(0, wanted);
@@ -50,7 +54,8 @@ async function* withDeletions(
   /** Uses the revisions before `end` of which nothing is left. */
   function* fillBefore(end: number): Generator<Revision> {
     for (; next < end && doneCount < vanished.length; next += 1) {
-      const share = Math.ceil((vanished.length - doneCount) / (image.compactRevision + 1 - next));
+      const share = Math.ceil((vanished.length - doneCount) / emptyCount);
+      emptyCount -= 1;
       yield deletions(Math.max(COPY_CHANGES_MAX, share));
     }
     next = end;

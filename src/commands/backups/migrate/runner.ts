@@ -8,7 +8,7 @@ import { CommandError, ExitCode } from '../../line/errors.ts';
 import { CopyWriter, claimCopy } from './copy.ts';
 import type { EtcdChannel } from './etcd-channel.ts';
 import { createEtcdSide } from './etcd-side.ts';
-import { Fence, readAuthVersion, refuseV2Keys } from './fence.ts';
+import { Fence, readAuthVersion, refuseSelf, refuseV2Keys } from './fence.ts';
 import { createKvorumSide } from './kvorum-side.ts';
 import { Migration } from './migration.ts';
 import type { Side } from './side.ts';
@@ -19,7 +19,7 @@ import { type Agreement, verify } from './verify.ts';
 const ROUND_MS = 250;
 
 /** Milliseconds between two comparisons of the clusters' leases and compactions. */
-const RECONCILE_MS = 5_000;
+const RECONCILE_MS = 30_000;
 
 /** The source is fenced once catching up takes less than this many milliseconds. */
 const FENCE_LAG_MS_MAX = 500;
@@ -93,6 +93,7 @@ export async function cutOver(
     throw new CommandError(ExitCode.Error, `the destination is not a read-only copy: ${remedy}`);
   }
   const done = 'cutover complete: stop etcd before any client writes to kvorum';
+  await task.retry('the source', () => refuseSelf(channel, claim.clusterId));
   const fence = new Fence(channel, claim);
   if (claim.phase !== CopyPhase.Following) {
     await task.retry('the source', () => fence.confirm(BOTH_WRITABLE));
@@ -112,12 +113,13 @@ export async function cutOver(
       await migration.reconcile();
       if ((await task.retry('the source', inspect)) === authVersion) return;
       const what = "etcd's users or roles have changed since the comparison";
-      throw new CommandError(ExitCode.Error, `${what}: run this command again`);
+      throw new CommandError(ExitCode.Error, `${what}: use --abort, and start again`);
     };
     await migration.begin();
     task.log(describe(migration.position));
     await reconcile();
     await closeIn(migration);
+    await task.retry('the destination', () => copy.checkEpoch());
     task.log('fencing etcd');
     isFenced = true;
     await task.retry('the source', () => fence.raise());
@@ -129,7 +131,7 @@ export async function cutOver(
     await task.retry('the destination', () => copy.promote(revision, keyCount));
     return { text: `${describe(migration.position)}\n${done}` };
   } catch (error) {
-    if (isFenced) task.log(`etcd may be fenced. Run this again, or: ${options.abortCommand}`);
+    if (isFenced) task.log(`etcd may be fenced. To lift the fence, run: ${options.abortCommand}`);
     throw error;
   }
 }
@@ -146,11 +148,13 @@ async function closeIn(migration: Migration): Promise<void> {
 /** Makes sure that the copy is read-only and stays so, and only then lifts etcd's fence. */
 export async function abortCutover(task: Task, { client, channel }: Clusters): Promise<Outcome> {
   const refusal = (what: string): CommandError => new CommandError(ExitCode.Error, what);
-  const claim = await task
-    .retry('the destination', () => claimCopy(client, CopyAction.Demote))
-    .catch((error: unknown) => {
+  const atCopy = <T>(request: () => Promise<T>): Promise<T> =>
+    task.retry('the destination', request).catch((error: unknown) => {
       throw task.signal.aborted ? error : refusal(`${messageOf(error)}: ${MANUAL_ABORT}`);
     });
+  const { clusterId } = await atCopy(() => client.status());
+  await task.retry('the source', () => refuseSelf(channel, clusterId));
+  const claim = await atCopy(() => claimCopy(client, CopyAction.Demote));
   if (claim === undefined) throw refusal(`the destination is not a copy: ${MANUAL_ABORT}`);
   if (claim.phase !== CopyPhase.Following) {
     const what = "kvorum's keys, leases or users have changed since the cutover";

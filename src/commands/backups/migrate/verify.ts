@@ -84,11 +84,10 @@ export function verify(
         const what = `the source has compacted revision ${revision}, at which the destination is`;
         throw new CommandError(ExitCode.Error, `${what}: use --until-equal to catch up first`);
       }
-      // Leases have no history, so those of an earlier revision are unknown.
-      const { keyCount } = await compareImages(task, ours, theirs, {
-        coversLeases: ours.revision === revision,
-        isCopy,
-      });
+      const { keyCount } = await compareImages(task, ours, theirs, { coversLeases: false, isCopy });
+      // Leases have no revisions, so one that differs may have been granted a moment ago.
+      const leases = ours.revision === revision ? compareLeases(ours, theirs) : [];
+      for (const each of leases.slice(0, DIFFERENCES_MAX)) task.warnOnce(each);
       return { revision, keyCount };
     }),
   );
