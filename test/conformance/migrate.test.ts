@@ -50,16 +50,23 @@ async function hashOf(endpoint: string): Promise<string | undefined> {
   return /, (\d+)/.exec(output)?.[1];
 }
 
-/** kvorum and an etcd, both restored from a snapshot of the first one. */
-async function restoreTwice(t: Test, endpoint: string) {
+/** kvorum, restored from a snapshot of an etcd. */
+async function restore(t: Test, endpoint: string, ...flags: string[]) {
   const cluster = await createCluster(t, { size: 1 });
-  const [file, data] = [join(cluster.directory, 'etcd.db'), join(cluster.directory, 'back')];
-  await etcdctl(endpoint, [...PATIENT, 'snapshot', 'save', file]);
+  const file = join(cluster.directory, 'etcd.db');
+  await etcdctl(endpoint, [...PATIENT, ...flags, 'snapshot', 'save', file]);
   const words = ['snapshot', 'restore', file, '--id', '0', '--data-dir', 'node-0'];
   const restored = await runCommand(words, { cwd: cluster.directory });
   t.equal(restored.code, 0, restored.errorOutput);
-  await etcdctl('', ['snapshot', 'restore', file, `--data-dir=${data}`]);
   await cluster.start(0);
+  return { cluster, file };
+}
+
+/** kvorum and an etcd, both restored from a snapshot of the first one. */
+async function restoreTwice(t: Test, endpoint: string) {
+  const { cluster, file } = await restore(t, endpoint);
+  const data = join(cluster.directory, 'back');
+  await etcdctl('', ['snapshot', 'restore', file, `--data-dir=${data}`]);
   return { cluster, back: await startEtcd(t, [`--data-dir=${data}`]) };
 }
 
@@ -156,3 +163,39 @@ t.test(
   needs('etcd', 'etcdctl'),
   moveTwice,
 );
+
+t.test('a user who may read all keys needs no root role', needs('etcd', 'etcdctl'), async (t) => {
+  const endpoint = await startEtcd(t, ['--bcrypt-cost=4']);
+  for (const line of [
+    ...['user add root:secret', 'user grant-role root root', 'user add app:secret', 'role add app'],
+    ...['role grant-permission app readwrite  --prefix', 'user grant-role app app', 'auth enable'],
+  ]) {
+    await etcdctl(endpoint, [...PATIENT, ...line.split(' ')]);
+  }
+  const { cluster } = await restore(t, endpoint, '--user=root:secret');
+  const etcd = connectEtcd(t, endpoint, { login: { user: 'root', password: 'secret' } });
+  const run = ([source, own], how) =>
+    migrate(
+      t,
+      cluster,
+      '--from',
+      endpoint,
+      `--etcd-user=${source}:secret`,
+      `--user=${own}:secret`,
+      how,
+    ).ended;
+  for (const users of [
+    ['app', 'root'],
+    ['root', 'app'],
+  ]) {
+    await write(etcd, 0, 40);
+    const keyCount = await etcd.countKeys(FIRST_KEY, Buffer.from('~'));
+    const out = `equal at revision ${await etcd.revision()}: ${keyCount} keys\n`;
+    for (const how of ['--until-equal', '--verify']) {
+      t.match(await run(users, how), { exitCode: 0, out, err: /compares only keys/ });
+    }
+  }
+  await etcd.write([put('a', '2')]);
+  await runCommand(['put', 'a', '3', '--user=app:secret'], { cwd: cluster.directory });
+  t.match(await run(['app', 'app'], '--verify'), { exitCode: 1, out: '"a": different value' });
+});

@@ -67,7 +67,7 @@ const DETAILS = `\
 Replicates a running etcd cluster to kvorum (--from), or kvorum to etcd (--to). The destination \
 must be restored from a snapshot of the source; restore kvorum with --copy. The command compares \
 keys, leases, users and roles, and replays each later revision with the same number. After Ctrl-C, \
-it catches up and prints "equal at revision N". It needs the root role in both clusters, and room \
+it catches up and prints "equal at revision N". Give it the root role in both clusters, and room \
 for two snapshots in TMPDIR.
 
 Only --cutover and --abort change the source. If a cutover fails or is killed, run it again to \

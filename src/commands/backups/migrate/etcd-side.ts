@@ -1,4 +1,4 @@
-/** The etcd side of a migration. It reads no range of values, whose size etcd cannot limit. */
+/** The etcd side of a migration. */
 
 import { WatchError } from '../../../../include/client.ts';
 import { GrpcCode } from '../../../../include/gateway.ts';
@@ -47,6 +47,10 @@ export function createEtcdSide(channel: EtcdChannel): Side {
       (await channel.member().call(Range, { ...PROBE, key, range_end: keyAfter(last) })).count,
     get: async (key, revision) =>
       (await channel.member().call(Range, { key, revision })).kvs.map(pairOf)[0],
+    list: async (key, revision, limit) => {
+      const range = { key, range_end: FIRST_KEY, revision, limit };
+      return (await channel.member().call(Range, range)).kvs.map(pairOf);
+    },
     leases: async () =>
       (await (await current()).call(LeaseService.LeaseLeases)).leases.map(({ ID }) => ID),
     ...leasesOf(channel),

@@ -19,6 +19,7 @@ import { RevisionWriter } from './revision-writer.ts';
 import { cannotFollow, numberOf, type Revision, type Side, type Writer } from './side.ts';
 import type { Task } from './task.ts';
 import { type Agreement, checkOrder, compareImages, withImage } from './verify.ts';
+import { acceptDenial, verifyKeys } from './without-root.ts';
 
 /** The most revisions that a watch starts behind. Each can be as large as one request. */
 export const WATCH_BACKLOG_MAX = 16;
@@ -28,6 +29,9 @@ const SNAPSHOTS_MAX = 3;
 
 /** Revisions that are handed to the writer at once. */
 const WRITE_REVISIONS_MAX = 256;
+
+/** Whether the clusters are compared before and after catching up. */
+type Plan = { readonly checksBefore: boolean; readonly checksAfter: boolean };
 
 /** Replays the source's revisions at the destination. Call one method at a time. */
 export class Migration {
@@ -141,8 +145,32 @@ export class Migration {
     this.#hasBacklog = false;
   }
 
+  async #synchronize(plan: Plan): Promise<void> {
+    try {
+      await this.#useSnapshots(plan);
+    } catch (error) {
+      if (this.#copy !== undefined) throw error;
+      acceptDenial(this.#task, error);
+      await this.#useWatch(plan);
+    }
+  }
+
+  /** Starts a new feed at the destination's revision, for a user who may take no snapshot. */
+  async #useWatch({ checksBefore, checksAfter }: Plan): Promise<void> {
+    const [task, source, destination] = [this.#task, this.#source, this.#destination];
+    if (checksBefore)
+      this.#writer.revision = (await verifyKeys(task, source, destination)).revision;
+    const { revision } = this.#writer;
+    if (await task.retry('the source', () => source.isCompacted(revision)))
+      throw cannotFollow(`the source has compacted revision ${revision}`);
+    this.#watchAfter(revision);
+    if (!checksAfter) return;
+    await this.reconcile();
+    this.#keyCount = (await verifyKeys(task, source, destination)).keyCount;
+  }
+
   /** Starts a new feed, and replays what came before it from a snapshot. */
-  async #synchronize(plan: { checksBefore: boolean; checksAfter: boolean }): Promise<void> {
+  async #useSnapshots(plan: Plan): Promise<void> {
     const [task, copy] = [this.#task, this.#copy];
     this.#watchAfter(await this.#sourceRevision());
     await withImage(task, 'the source', this.#source, async (image) => {

@@ -14,6 +14,7 @@ import { Migration } from './migration.ts';
 import type { Side } from './side.ts';
 import type { Task } from './task.ts';
 import { type Agreement, verify } from './verify.ts';
+import { acceptDenial, verifyKeys } from './without-root.ts';
 
 /** Milliseconds between two rounds of replaying. */
 const ROUND_MS = 250;
@@ -45,7 +46,12 @@ export type Outcome = { readonly text: string; readonly problem?: string };
 /** Compares the clusters without replicating. */
 export async function compareOnly(task: Task, clusters: Clusters): Promise<Outcome> {
   const { isCopy = false } = await task.retry('a cluster', () => clusters.client.status());
-  return { text: describe(await verify(task, ...sidesOf(clusters), isCopy)) };
+  const sides = sidesOf(clusters);
+  const agreement = await verify(task, ...sides, isCopy).catch((error: unknown) => {
+    acceptDenial(task, error);
+    return verifyKeys(task, ...sides);
+  });
+  return { text: describe(agreement) };
 }
 
 /** Replicates until `finish` aborts, and then catches up. Changes nothing in the source. */
@@ -56,7 +62,9 @@ export async function follow(
 ): Promise<Outcome> {
   const { client, isFromEtcd } = clusters;
   const claim = isFromEtcd
-    ? await task.retry('the destination', () => claimCopy(client, CopyAction.Claim))
+    ? await task
+        .retry('the destination', () => claimCopy(client, CopyAction.Claim))
+        .catch((error: unknown) => acceptDenial(task, error))
     : undefined;
   const copy = claim?.phase === CopyPhase.Following ? new CopyWriter(client, claim) : undefined;
   const [source, destination] = sidesOf(clusters);

@@ -58,6 +58,8 @@ export type Side = {
   /** Counts the keys from `first` to `last`, inclusive. */
   readonly countKeys: (first: Buffer, last: Buffer) => Promise<number>;
   readonly get: (key: Buffer, revision: number) => Promise<KeyValue | undefined>;
+  /** Returns the first pairs from a key on. */
+  readonly list: (key: Buffer, revision: number, limit: number) => Promise<readonly KeyValue[]>;
   /** Returns whether a past revision can no longer be read. */
   readonly isCompacted: (revision: number) => Promise<boolean>;
   /** Streams a snapshot in etcd's format that has every acknowledged write. */
