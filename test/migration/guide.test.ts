@@ -84,8 +84,9 @@ t.test(
     });
     const secrets = await storeSecrets(api);
     const watched: string[] = [];
-    await api.watch<{ object: Item }>(`${NAMESPACE}/configmaps?watch=1`, ({ object }) =>
-      watched.push(entryOf(object)),
+    await api.watch<{ object: Item }>(
+      `${NAMESPACE}/configmaps?watch=1&resourceVersion=0`,
+      ({ object }) => watched.push(entryOf(object)),
     );
     const writers = ['a', 'b'].map((name) =>
       startWriter(t, async (number) => {
@@ -96,6 +97,8 @@ t.test(
     );
     await moveAndReturn(t, site, async (unit) => {
       await Promise.all(writers.map(({ progress }) => progress()));
+      const last = writers[0]!.acknowledged.at(-1)!;
+      await until(() => watched.includes(last), { what: `an event while ${unit} runs` });
       await untilMaintained(site, unit);
     });
     await Promise.all(writers.map(({ stop }) => stop()));

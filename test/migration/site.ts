@@ -174,6 +174,7 @@ export class Site {
     this.#running.set(`${unit} ${host}`, child);
     const channel = this.channel(unit, [host]);
     const read = () => channel.member().call(KVService.Range, { key: Buffer.from('any') });
+    await child.printed(unit === 'etcd' ? 'serving' : 'gateway started');
     await child.until(() => read().catch(() => false), { pause: nextPoll });
     channel.close();
   }
