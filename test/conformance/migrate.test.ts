@@ -51,12 +51,12 @@ async function hashOf(endpoint: string): Promise<string | undefined> {
 }
 
 /** kvorum, restored from a snapshot of an etcd. */
-async function restore(t: Test, endpoint: string, ...flags: string[]) {
+async function restore(t: Test, endpoint: string, flags = [], restoreFlags = []) {
   const cluster = await createCluster(t, { size: 1 });
   const file = join(cluster.directory, 'etcd.db');
   await etcdctl(endpoint, [...PATIENT, ...flags, 'snapshot', 'save', file]);
   const words = ['snapshot', 'restore', file, '--id', '0', '--data-dir', 'node-0'];
-  const restored = await runCommand(words, { cwd: cluster.directory });
+  const restored = await runCommand([...words, ...restoreFlags], { cwd: cluster.directory });
   t.equal(restored.code, 0, restored.errorOutput);
   await cluster.start(0);
   return { cluster, file };
@@ -172,7 +172,7 @@ t.test('a user who may read all keys needs no root role', needs('etcd', 'etcdctl
   ]) {
     await etcdctl(endpoint, [...PATIENT, ...line.split(' ')]);
   }
-  const { cluster } = await restore(t, endpoint, '--user=root:secret');
+  const { cluster } = await restore(t, endpoint, ['--user=root:secret']);
   const etcd = connectEtcd(t, endpoint, { login: { user: 'root', password: 'secret' } });
   const run = ([source, own], how) =>
     migrate(
@@ -198,4 +198,9 @@ t.test('a user who may read all keys needs no root role', needs('etcd', 'etcdctl
   await etcd.write([put('a', '2')]);
   await runCommand(['put', 'a', '3', '--user=app:secret'], { cwd: cluster.directory });
   t.match(await run(['app', 'app'], '--verify'), { exitCode: 1, out: '"a": different value' });
+
+  const copy = await restore(t, endpoint, ['--user=root:secret'], ['--copy']);
+  const flags = ['--etcd-user=root:secret', '--user=app:secret', '--until-equal'];
+  const { ended } = migrate(t, copy.cluster, '--from', endpoint, ...flags);
+  t.match(await ended, { exitCode: 1, err: /^Error: .*permission denied/ }, 'but a copy does');
 });

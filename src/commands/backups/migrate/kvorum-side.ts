@@ -30,7 +30,7 @@ export function createKvorumSide(client: Client): Side {
       (await client.range(first, { rangeEnd: keyAfter(last), countOnly: true })).count,
     get: (key, revision) => client.get(key, { revision }),
     list: async (key, revision, limit) =>
-      (await client.range(key, { rangeEnd: FIRST_KEY, revision, limit })).kvs,
+      (await client.range(key, { rangeEnd: FIRST_KEY, revision, limit, uncounted: true })).kvs,
     isCompacted: (revision) =>
       client.range(FIRST_KEY, { revision, countOnly: true }).then(
         () => false,

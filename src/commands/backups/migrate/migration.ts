@@ -46,6 +46,8 @@ export class Migration {
   /** Whether the feed began behind the source, and has yet to deliver those revisions. */
   #hasBacklog = false;
   #snapshotCount = 0;
+  /** If not, the feed has the whole backlog, and may take as long as it needs. */
+  #hasSnapshots = true;
   #compactRevision = 1;
   #keyCount = 0;
 
@@ -111,11 +113,11 @@ export class Migration {
   }
 
   async #replayFeed(feed: Feed, target: number): Promise<void> {
-    const revisions = await feed.take(target);
+    const revisions = await feed.take(this.#hasSnapshots ? target : this.#writer.revision + 1);
     if (revisions.length === 0) return;
     this.#hasBacklog = false;
     await this.#replay(revisions);
-    if (!feed.wasTooSlow) this.#snapshotCount = 0;
+    if (!feed.wasTooSlow || !this.#hasSnapshots) this.#snapshotCount = 0;
   }
 
   /** Replaces a feed that has ended. A watch that failed with a backlog is not tried again. */
@@ -151,6 +153,7 @@ export class Migration {
     } catch (error) {
       if (this.#copy !== undefined) throw error;
       acceptDenial(this.#task, error);
+      this.#hasSnapshots = false;
       await this.#useWatch(plan);
     }
   }

@@ -64,7 +64,11 @@ export async function follow(
   const claim = isFromEtcd
     ? await task
         .retry('the destination', () => claimCopy(client, CopyAction.Claim))
-        .catch((error: unknown) => acceptDenial(task, error))
+        .catch(async (error: unknown) => {
+          // Only root can write to a copy, so nothing is gained by loading the source.
+          if (task.signal.aborted || (await client.status()).isCopy) throw error;
+          return acceptDenial(task, error);
+        })
     : undefined;
   const copy = claim?.phase === CopyPhase.Following ? new CopyWriter(client, claim) : undefined;
   const [source, destination] = sidesOf(clusters);
