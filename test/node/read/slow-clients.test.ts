@@ -23,6 +23,8 @@ t.test('large replies and events wait for room, and small ones pass', async (t) 
     dropSlowReader: () => Object.assign(hog, { isClosed: true }),
   };
   member.clients.unread.track(hog);
+  // The largest backlog does not count, so it takes two to use the room up.
+  member.clients.unread.track({ isClosed: false, queuedBytes: 2 ** 30 });
   const other = clientOf(t, [endpoint]);
   await other.put('large', Buffer.alloc(100_000));
   await other.put('small', 'on');
