@@ -141,12 +141,12 @@ build/lab.js: $(deps) $(laboratory)
 lab: $(deps)
 	node scripts/lab.ts '$(LAB_DIR)'
 
-packaged := build/.compiled $(pages) $(wildcard scripts/package*.ts)
+packaged := build/.compiled $(pages) $(wildcard scripts/package/*.ts)
 target/kvorum: $(packaged)
-	node scripts/package.ts $@
+	node scripts/package/main.ts $@
 
 $(ARM64_BINARY): $(packaged)
-	node scripts/package.ts --arch=arm64 $(if $(FAST),--no-code-cache) '$@'
+	node scripts/package/main.ts --arch=arm64 $(if $(FAST),--no-code-cache) '$@'
 
 # The binary is the client for the second terminal.
 run: target/kvorum

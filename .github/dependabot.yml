@@ -11,7 +11,7 @@ updates:
         patterns: ['@opentelemetry/*']
       development:
         dependency-type: development
-        # A new runtime needs its checksums in scripts/package-architectures.ts.
+        # A new runtime needs its checksums in scripts/package/architectures.ts.
         exclude-patterns: [node]
         update-types: [minor, patch]
     # These follow the embedded and the oldest supported line of Node.js.

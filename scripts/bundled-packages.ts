@@ -1,4 +1,4 @@
-/** Finds the npm packages whose code is in a bundle, for the binary's SBOM (package-sbom.ts). */
+/** Finds the npm packages whose code is in a bundle, for the binary's SBOM (package/sbom.ts). */
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';

@@ -20,7 +20,7 @@ if (!versions.includes(pinned)) {
   process.exitCode = 1;
 } else if (newest !== pinned) {
   const install = `run "npm install --save-dev --save-exact node@${newest}"`;
-  const remedy = `${install}, and update the checksums in scripts/package-architectures.ts`;
+  const remedy = `${install}, and update the checksums in scripts/package/architectures.ts`;
   console.error(`the pinned Node.js ${pinned} is behind ${newest}: ${remedy}`);
   process.exitCode = 1;
 } else {

@@ -10,7 +10,7 @@
 import { execFileSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
-import { ARCHITECTURES, type Architecture } from './package-architectures.ts';
+import { ARCHITECTURES, type Architecture } from './package/architectures.ts';
 
 /** The id of the image's user and group. */
 export const USER_ID = 65532;

@@ -17,14 +17,14 @@ import { parseArgs } from 'node:util';
 import { gzipSync } from 'node:zlib';
 import manifest from '../package.json' with { type: 'json' };
 import { CA_BUNDLE, DATA_DIRECTORY, downloadPackages, USER_ID, writeBase } from './image-base.ts';
-import { INSTALLED_ADDONS } from './package-addon.ts';
+import { INSTALLED_ADDONS } from './package/addon.ts';
 import {
   ARCHITECTURES,
   type Architecture,
   addonsFor,
   architectureOf,
-} from './package-architectures.ts';
-import { strip } from './package-strip.ts';
+} from './package/architectures.ts';
+import { strip } from './package/strip.ts';
 
 /** A reference to a blob. */
 type Descriptor = { readonly mediaType: string; readonly digest: string; readonly size: number };

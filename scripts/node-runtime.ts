@@ -6,7 +6,7 @@
 
 import { mkdirSync, rmSync, symlinkSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { parseArchitecture, runtimeFor } from './package-architectures.ts';
+import { parseArchitecture, runtimeFor } from './package/architectures.ts';
 
 const [major = ''] = process.argv.slice(2);
 const runtime = runtimeFor(parseArchitecture(process.arch), major);

@@ -19,7 +19,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { NODE_FLAGS } from '../src/server/threads/v8-tuning.ts';
 import { freePorts } from '../test/free-ports.ts';
-import { commandFor, EMULATOR } from './package-architectures.ts';
+import { commandFor, EMULATOR } from './package/architectures.ts';
 
 const { values, positionals } = parseArgs({
   options: { 'single-node': { type: 'boolean' }, node: { type: 'string' } },

@@ -1,7 +1,7 @@
 /**
  * Starts worker threads. Each thread has its own entry file, which imports only what the thread
  * needs. The packaged binary embeds those files, so it replaces this module with
- * scripts/package-thread.ts.
+ * scripts/package/thread.ts.
  */
 
 import { basename, extname } from 'node:path';

@@ -5,8 +5,8 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { runInThisContext } from 'node:vm';
 import t from 'tap';
-import { readArchive, writeArchive } from '../../scripts/package-archive.ts';
-import { writeChunks } from '../../scripts/package-chunks.ts';
+import { readArchive, writeArchive } from '../../scripts/package/archive.ts';
+import { writeChunks } from '../../scripts/package/chunks.ts';
 
 t.test('a dynamic import works in a module that declares its own load function', async (t) => {
   const directory = t.testdir({

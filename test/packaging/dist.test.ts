@@ -17,7 +17,7 @@ import {
   EMULATOR,
   EMULATOR_FLAGS,
   EMULATOR_LIMIT,
-} from '../../scripts/package-architectures.ts';
+} from '../../scripts/package/architectures.ts';
 import { createAuthority, issueCertificate } from '../../src/tls/certificates/issue.ts';
 import { probeMachine } from '../chaos/machine.ts';
 import { listenOnLoopback } from '../free-ports.ts';

@@ -4,7 +4,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import t from 'tap';
-import { strip } from '../../scripts/package-strip.ts';
+import { strip } from '../../scripts/package/strip.ts';
 import { temporaryDirectory } from '../temporary-directory.ts';
 
 const ADDON = '@lmdb/lmdb-linux-x64/node.napi.glibc.node';

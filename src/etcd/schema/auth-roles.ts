@@ -1,6 +1,6 @@
 /**
  * Role management requests and responses.
- * Generated from proto/auth-roles.proto by scripts/schema.ts. Do not edit.
+ * Generated from proto/auth-roles.proto by scripts/schema/main.ts. Do not edit.
  */
 
 import { field, Kind, MessageType } from '../protobuf/schema.ts';

@@ -1,6 +1,6 @@
 /**
  * User management requests and responses.
- * Generated from proto/auth-users.proto by scripts/schema.ts. Do not edit.
+ * Generated from proto/auth-users.proto by scripts/schema/main.ts. Do not edit.
  */
 
 import { field, Kind, MessageType } from '../protobuf/schema.ts';

@@ -1,6 +1,6 @@
 /**
  * The Auth service: users, roles and permissions.
- * Generated from proto/auth.proto by scripts/schema.ts. Do not edit.
+ * Generated from proto/auth.proto by scripts/schema/main.ts. Do not edit.
  */
 
 import { field, Kind, MessageType, type Method } from '../protobuf/schema.ts';

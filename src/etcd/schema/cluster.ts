@@ -1,6 +1,6 @@
 /**
  * The Cluster service: membership changes and the member list.
- * Generated from proto/cluster.proto by scripts/schema.ts. Do not edit.
+ * Generated from proto/cluster.proto by scripts/schema/main.ts. Do not edit.
  */
 
 import { field, Kind, MessageType, type Method } from '../protobuf/schema.ts';

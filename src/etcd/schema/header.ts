@@ -1,6 +1,6 @@
 /**
  * The header that starts every response.
- * Generated from proto/header.proto by scripts/schema.ts. Do not edit.
+ * Generated from proto/header.proto by scripts/schema/main.ts. Do not edit.
  */
 
 import { field, Kind, MessageType } from '../protobuf/schema.ts';

@@ -1,6 +1,6 @@
 /**
  * The gRPC health checking protocol.
- * Generated from proto/health.proto by scripts/schema.ts. Do not edit.
+ * Generated from proto/health.proto by scripts/schema/main.ts. Do not edit.
  */
 
 import { type EnumType, field, Kind, MessageType, type Method } from '../protobuf/schema.ts';

@@ -1,6 +1,6 @@
 /**
  * The KV service: reads, writes, transactions and compaction.
- * Generated from proto/kv.proto by scripts/schema.ts. Do not edit.
+ * Generated from proto/kv.proto by scripts/schema/main.ts. Do not edit.
  */
 
 import { type EnumType, field, Kind, MessageType, type Method } from '../protobuf/schema.ts';

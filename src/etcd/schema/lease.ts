@@ -1,6 +1,6 @@
 /**
  * The Lease service. Keys attached to a lease are deleted when it expires.
- * Generated from proto/lease.proto by scripts/schema.ts. Do not edit.
+ * Generated from proto/lease.proto by scripts/schema/main.ts. Do not edit.
  */
 
 import { field, Kind, MessageType, type Method } from '../protobuf/schema.ts';

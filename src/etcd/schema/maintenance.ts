@@ -1,6 +1,6 @@
 /**
  * The Maintenance service: alarms, status, hashes, snapshots and other operator calls.
- * Generated from proto/maintenance.proto by scripts/schema.ts. Do not edit.
+ * Generated from proto/maintenance.proto by scripts/schema/main.ts. Do not edit.
  */
 
 import { type EnumType, field, Kind, MessageType, type Method } from '../protobuf/schema.ts';

@@ -1,6 +1,6 @@
 /**
  * Key-value and event types of the etcd v3 API.
- * Generated from proto/mvccpb.proto by scripts/schema.ts. Do not edit.
+ * Generated from proto/mvccpb.proto by scripts/schema/main.ts. Do not edit.
  */
 
 import { type EnumType, field, Kind, MessageType } from '../protobuf/schema.ts';

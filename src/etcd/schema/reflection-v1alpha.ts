@@ -1,6 +1,6 @@
 /**
  * The gRPC server reflection protocol (v1alpha), which lets tools discover the API.
- * Generated from proto/reflection-v1alpha.proto by scripts/schema.ts. Do not edit.
+ * Generated from proto/reflection-v1alpha.proto by scripts/schema/main.ts. Do not edit.
  */
 
 import { field, Kind, MessageType, type Method } from '../protobuf/schema.ts';

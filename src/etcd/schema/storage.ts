@@ -1,6 +1,6 @@
 /**
  * Records in etcd's database and WAL, which are not part of the API.
- * Generated from proto/storage.proto by scripts/schema.ts. Do not edit.
+ * Generated from proto/storage.proto by scripts/schema/main.ts. Do not edit.
  */
 
 import { field, Kind, MessageType } from '../protobuf/schema.ts';

@@ -1,6 +1,6 @@
 /**
  * The Election service: leader election that a member runs for its clients.
- * Generated from proto/v3election.proto by scripts/schema.ts. Do not edit.
+ * Generated from proto/v3election.proto by scripts/schema/main.ts. Do not edit.
  */
 
 import { field, Kind, MessageType, type Method } from '../protobuf/schema.ts';

@@ -1,6 +1,6 @@
 /**
  * The Lock service: distributed locks that a member manages for its clients.
- * Generated from proto/v3lock.proto by scripts/schema.ts. Do not edit.
+ * Generated from proto/v3lock.proto by scripts/schema/main.ts. Do not edit.
  */
 
 import { field, Kind, MessageType, type Method } from '../protobuf/schema.ts';

@@ -1,6 +1,6 @@
 /**
  * The Watch service. One stream multiplexes many watches.
- * Generated from proto/watch.proto by scripts/schema.ts. Do not edit.
+ * Generated from proto/watch.proto by scripts/schema/main.ts. Do not edit.
  */
 
 import { type EnumType, field, Kind, MessageType, type Method } from '../protobuf/schema.ts';

@@ -205,7 +205,7 @@ t.test('JSON that does not match the message type is rejected', async (t) => {
 });
 
 t.test('the generated schema tables match proto/', async (t) => {
-  const script = resolve(import.meta.dirname, '../../../scripts/schema.ts');
+  const script = resolve(import.meta.dirname, '../../../scripts/schema/main.ts');
   const { status, stdout } = spawnSync(process.execPath, [script, '--check'], { encoding: 'utf8' });
   t.equal(status, 0, stdout);
 });

@@ -11,7 +11,7 @@ import { type ClientHttp2Session, connect } from 'node:http2';
 import { join, resolve } from 'node:path';
 import t, { type Test } from 'tap';
 import { NO_NODE } from '../../../include/node.ts';
-import { parseProtos } from '../../../scripts/schema-parser.ts';
+import { parseProtos } from '../../../scripts/schema/parser.ts';
 import { AuthService } from '../../../src/etcd/schema/auth.ts';
 import { startNode } from '../../../src/node/node.ts';
 import { parseNodesConf } from '../../../src/node/peers/nodes-conf.ts';

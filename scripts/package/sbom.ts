@@ -7,9 +7,9 @@
 import { createHash, randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import manifest from '../package.json' with { type: 'json' };
-import lock from '../package-lock.json' with { type: 'json' };
-import type { Architecture } from './package-architectures.ts';
+import manifest from '../../package.json' with { type: 'json' };
+import lock from '../../package-lock.json' with { type: 'json' };
+import type { Architecture } from './architectures.ts';
 
 type Component = {
   readonly 'bom-ref': string;
@@ -34,7 +34,7 @@ const LMDB_LIBRARIES = [
   ['lz4', 'BSD-2-Clause', 'lz4/lib/lz4.h', 'LZ4'],
 ] as const;
 
-const root = resolve(import.meta.dirname, '..');
+const root = resolve(import.meta.dirname, '../..');
 
 /**
  * Returns the SBOM as JSON. Must run on the pinned Node, which reports its own libraries.

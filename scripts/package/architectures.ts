@@ -7,8 +7,8 @@ import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { basename, join, resolve } from 'node:path';
-import manifest from '../package.json' with { type: 'json' };
-import lock from '../package-lock.json' with { type: 'json' };
+import manifest from '../../package.json' with { type: 'json' };
+import lock from '../../package-lock.json' with { type: 'json' };
 
 /**
  * The architectures by Node's names. `debian` is also the name in OCI images, and `machine` is the
@@ -63,7 +63,7 @@ const CROSS_LIBRARIES = '/usr/aarch64-linux-gnu';
 
 const MACHINE_AT = 0x12;
 
-const root = resolve(import.meta.dirname, '..');
+const root = resolve(import.meta.dirname, '../..');
 
 /** @throws Error if binaries for `name` cannot be built on this host */
 export function parseArchitecture(name: string): Architecture {

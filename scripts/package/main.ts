@@ -2,17 +2,17 @@
  * Packages build/ as one executable for Linux. It is a Node single executable application: a copy
  * of the pinned Node runtime with the program embedded.
  *
- *   node scripts/package.ts [--arch=arm64] [--no-code-cache] [target/kvorum]
+ *   node scripts/package/main.ts [--arch=arm64] [--no-code-cache] [target/kvorum]
  *
- * 1. esbuild bundles build/src and its dependencies into chunks (package-chunks.ts).
- * 2. The program runs briefly to record V8's code cache for the chunks (package-record.ts), so that
+ * 1. esbuild bundles build/src and its dependencies into chunks (chunks.ts).
+ * 2. The program runs briefly to record V8's code cache for the chunks (record.ts), so that
  *    the binary compiles almost nothing at start-up. For another architecture, it runs in QEMU.
  * 3. pkg builds the executable, with the chunks, the code caches and the addons as assets. It is
  *    called as a library because its command line cannot embed assets unchanged, and it is given
  *    the runtime so that it does not download one. The runtime and the addon are stripped of debug
- *    information (package-strip.ts).
- * 4. The binary's SBOM is written next to it, as NAME.cdx.json (package-sbom.ts), and the licences
- *    of the code in it as NAME.notices.txt (package-notices.ts).
+ *    information (strip.ts).
+ * 4. The binary's SBOM is written next to it, as NAME.cdx.json (sbom.ts), and the licences
+ *    of the code in it as NAME.notices.txt (notices.ts).
  *
  * Code in src/ must follow these rules so that `node src/main.ts`, build/ and the binary behave the
  * same:
@@ -40,15 +40,15 @@ import { dirname, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import pkg from '@yao-pkg/pkg/lib-es5/sea.js';
 import { buildSync } from 'esbuild';
-import { NODE_FLAGS } from '../src/server/threads/v8-tuning.ts';
-import { readPagePackages } from './bundled-packages.ts';
-import { addonsFor, parseArchitecture, runtimeFor } from './package-architectures.ts';
-import { ARCHIVE, writeArchive } from './package-archive.ts';
-import { writeChunks } from './package-chunks.ts';
-import { noticesOf } from './package-notices.ts';
-import { record } from './package-record.ts';
-import { sbomOf } from './package-sbom.ts';
-import { strip } from './package-strip.ts';
+import { NODE_FLAGS } from '../../src/server/threads/v8-tuning.ts';
+import { readPagePackages } from '../bundled-packages.ts';
+import { addonsFor, parseArchitecture, runtimeFor } from './architectures.ts';
+import { ARCHIVE, writeArchive } from './archive.ts';
+import { writeChunks } from './chunks.ts';
+import { noticesOf } from './notices.ts';
+import { record } from './record.ts';
+import { sbomOf } from './sbom.ts';
+import { strip } from './strip.ts';
 
 const { values, positionals } = parseArgs({
   options: {
@@ -59,7 +59,7 @@ const { values, positionals } = parseArgs({
   allowPositionals: true,
 });
 const architecture = parseArchitecture(values.arch);
-const root = resolve(import.meta.dirname, '..');
+const root = resolve(import.meta.dirname, '../..');
 const built = join(root, 'build', 'src');
 const variant = values['code-cache'] ? architecture : `${architecture}-fast`;
 const workspace = join(root, 'build', `package-${variant}`);
@@ -94,11 +94,11 @@ async function main(): Promise<void> {
   }
   const node = join(workspace, 'node');
   stripTo(runtimeFor(architecture), node);
-  const loader = scriptOf('package-loader.ts', 'cjs');
+  const loader = scriptOf('loader.ts', 'cjs');
   if (values['code-cache']) {
-    const recorder = scriptOf('package-recorder.ts', 'iife');
+    const recorder = scriptOf('recorder.ts', 'iife');
     writeFileSync(join(staging, 'loader.js'), `${recorder}\n${loader}`);
-    await record(node, staging, scriptOf('package-convert.ts', 'iife'));
+    await record(node, staging, scriptOf('convert.ts', 'iife'));
   }
   writeFileSync(join(staging, 'loader.js'), loader);
   await makeExecutable(node, loader);

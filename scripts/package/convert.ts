@@ -1,6 +1,6 @@
 /**
  * Rewrites each recorded code cache in the working directory for the binary's V8 flags, and checks
- * that V8 accepts it. A cache is specific to an architecture, so package-record.ts runs this script
+ * that V8 accepts it. A cache is specific to an architecture, so record.ts runs this script
  * on the runtime that goes into the binary.
  */
 

@@ -1,6 +1,6 @@
 /**
  * Loads the native addons in the packaged binary. The bundle uses this module instead of the code
- * that searches node_modules for them (see scripts/package.ts).
+ * that searches node_modules for them (see scripts/package/main.ts).
  *
  * The dynamic loader only accepts files, so an addon is copied from the binary to a new private
  * directory, loaded, and deleted immediately. This leaves nothing behind, shares nothing with other

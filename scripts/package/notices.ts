@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join, resolve } from 'node:path';
 
-const root = resolve(import.meta.dirname, '..');
+const root = resolve(import.meta.dirname, '../..');
 
 /** Resolves from the package `node`, which installs the runtime as a package of its own. */
 const fromNode = createRequire(join(root, 'node_modules/node/package.json'));

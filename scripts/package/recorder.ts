@@ -1,5 +1,5 @@
 /**
- * Records the code that V8 compiles while package-record.ts runs the program. This script runs
+ * Records the code that V8 compiles while record.ts runs the program. This script runs
  * before the loader in every thread. It reads assets from the working directory, and writes the
  * code cache of each script when the thread exits. The cache of an earlier run is extended.
  */
@@ -10,7 +10,7 @@ import sea from 'node:sea';
 import v8 from 'node:v8';
 import vm, { type ScriptOptions } from 'node:vm';
 import { isMainThread, threadId } from 'node:worker_threads';
-import { ARCHIVE, writeArchive } from './package-archive.ts';
+import { ARCHIVE, writeArchive } from './archive.ts';
 
 // V8's flags are shared by all threads, and a cache is valid only under the flags that it was
 // written with. So this is the only change of a flag. Without it, V8 discards code that ran once.

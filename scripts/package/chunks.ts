@@ -7,7 +7,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { build, type Plugin, transform } from 'esbuild';
-import { bundledPackages } from './bundled-packages.ts';
+import { bundledPackages } from '../bundled-packages.ts';
 
 const ADDON_FINDER = 'node-gyp-build-optional-packages';
 
@@ -19,23 +19,22 @@ const replaced: Plugin = {
   name: 'replaced',
   setup(esbuild) {
     const ours = (name: string) => ({ path: join(import.meta.dirname, name) });
-    esbuild.onResolve({ filter: /\/thread\.js$/ }, () => ours('package-thread.ts'));
-    esbuild.onResolve({ filter: /^string-width$/ }, () => ours('package-width.ts'));
+    esbuild.onResolve({ filter: /\/thread\.js$/ }, () => ours('thread.ts'));
+    esbuild.onResolve({ filter: /^string-width$/ }, () => ours('width.ts'));
     esbuild.onResolve({ filter: new RegExp(`^${ADDON_FINDER}$`) }, ({ importer }) =>
       importer.includes('/node_modules/lmdb/')
-        ? ours('package-addon.ts')
+        ? ours('addon.ts')
         : { path: importer, namespace: 'absent' },
     );
     // This module is CommonJS, and a chunk cannot require an ES module, so it gets its own copy.
     esbuild.onLoad({ filter: /\/node-unix-socket\/js\/addon\.js$/ }, async () => {
-      const source = readFileSync(ours('package-addon.ts').path);
+      const source = readFileSync(ours('addon.ts').path);
       const { code } = await transform(source, { loader: 'ts', format: 'cjs' });
       return { contents: `${code}module.exports = loadAddon('unix-socket');` };
     });
     // koffi's script only finds the addon and adds deprecated names to it.
     esbuild.onLoad({ filter: /\/node_modules\/koffi\/index\.js$/ }, () => ({
-      contents:
-        "import { loadAddon } from './package-addon.ts'; export default loadAddon('koffi');",
+      contents: "import { loadAddon } from './addon.ts'; export default loadAddon('koffi');",
       resolveDir: import.meta.dirname,
     }));
     // Otherwise ws would look for these packages in the working directory.

@@ -1,5 +1,5 @@
 /**
- * Runs the program briefly so that package-recorder.ts can capture V8's code cache. It starts a
+ * Runs the program briefly so that recorder.ts can capture V8's code cache. It starts a
  * server with `etcd` and with `serve`, and runs the most common commands.
  */
 
@@ -9,8 +9,8 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { freePorts } from '../test/free-ports.ts';
-import { commandFor } from './package-architectures.ts';
+import { freePorts } from '../../test/free-ports.ts';
+import { commandFor } from './architectures.ts';
 
 /** The main script of the recording runs. */
 const MAIN = 'recording.cjs';
@@ -48,7 +48,7 @@ const REQUESTS = [
  *
  * @param node path of the Node runtime that goes into the binary
  * @param directory holds the chunks and receives the code caches
- * @param converter the script of package-convert.ts
+ * @param converter the script of convert.ts
  */
 export async function record(node: string, directory: string, converter: string): Promise<void> {
   const home = mkdtempSync(join(tmpdir(), 'kvorum-record-'));

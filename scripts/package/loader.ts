@@ -9,7 +9,7 @@
 
 import { getRawAsset } from 'node:sea';
 import { Script } from 'node:vm';
-import { ARCHIVE, readArchive } from './package-archive.ts';
+import { ARCHIVE, readArchive } from './archive.ts';
 
 type Exports = Record<string, unknown>;
 

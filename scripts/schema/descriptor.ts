@@ -2,13 +2,7 @@
 
 import { createRequire } from 'node:module';
 import protobuf from 'protobufjs';
-import type {
-  ProtoEnum,
-  ProtoField,
-  ProtoFile,
-  ProtoMessage,
-  ProtoMethod,
-} from './schema-parser.ts';
+import type { ProtoEnum, ProtoField, ProtoFile, ProtoMessage, ProtoMethod } from './parser.ts';
 
 const FileDescriptorProto = protobuf.Root.fromJSON(
   createRequire(import.meta.url)('protobufjs/google/protobuf/descriptor.json'),

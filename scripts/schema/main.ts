@@ -2,18 +2,18 @@
  * Generates etcd's message types. Each proto/*.proto becomes one file in src/etcd/schema,
  * and descriptors.ts holds the descriptors for server reflection.
  *
- *   node scripts/schema.ts           writes the files
- *   node scripts/schema.ts --check   fails if the files are out of date
+ *   node scripts/schema/main.ts           writes the files
+ *   node scripts/schema/main.ts --check   fails if the files are out of date
  */
 
 import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { describeFile } from './schema-descriptor.ts';
-import { parseProtos } from './schema-parser.ts';
-import { writeDescriptors, writeSchema } from './schema-typescript.ts';
+import { describeFile } from './descriptor.ts';
+import { parseProtos } from './parser.ts';
+import { writeDescriptors, writeSchema } from './typescript.ts';
 
-const root = resolve(import.meta.dirname, '..');
+const root = resolve(import.meta.dirname, '../..');
 const folder = join(root, 'src', 'etcd', 'schema');
 
 /** Describes etcd's files on disk, so server reflection does not list it. */
