@@ -3,7 +3,7 @@
 #   make                     compile to build/ and package the binary target/kvorum
 #   make run                 build the binary, and run a cluster (CONF=nodes.conf, DATA=data);
 #                            TLS=1 generates certificates and enables TLS
-#   make test                run the quick suite; T=test/rpc selects tests, and UPDATE=1
+#   make test                run the quick suite; T=test/quick/rpc selects tests, and UPDATE=1
 #                            regenerates the expected output of text scripts
 #   make test-all            run the quick suite, all slow suites and make test-extended
 #   make test-slow           run all slow suites; make test-NAME runs one of: integration,
@@ -153,7 +153,7 @@ run: target/kvorum
 	node src/main.ts dev --conf '$(CONF)' --data-dir '$(DATA)' $(if $(TLS),--tls)
 
 # With the compile cache, each source file is stripped of its types and compiled only once.
-run_tests := NODE_COMPILE_CACHE='$(CURDIR)/build/compile-cache' node test/runner/main.ts
+run_tests := NODE_COMPILE_CACHE='$(CURDIR)/build/compile-cache' node test/programs/run-tests.ts
 
 test: $(deps) $(pages)
 	@$(run_tests) $(if $(T),'$(T)')
@@ -179,33 +179,33 @@ test-%: $(deps) $(pages)
 cover: $(deps) $(pages)
 	tap --no-disable-coverage --coverage-report=text $(tests)
 
-# test/runner/suites.ts explains the flags.
+# test/support/runner/suites.ts explains the flags.
 sim: $(deps)
-	node --external-memory-accounted-in-global-limit --initial-old-space-size=256 test/sim/main.ts
+	node --external-memory-accounted-in-global-limit --initial-old-space-size=256 test/programs/sim.ts
 
 chaos: target/kvorum
-	node test/chaos/main.ts
+	node test/programs/chaos.ts
 
 hostile: target/kvorum
-	node test/chaos/hostile.ts
+	node test/programs/hostile.ts
 
 soak: $(deps)
-	node --expose-gc test/client/soak.ts
+	node --expose-gc test/programs/soak.ts
 
 fuzz: $(deps)
-	node test/fuzz/main.ts
+	node test/programs/fuzz.ts
 
 bench: target/kvorum
-	node test/bench/main.ts --binary=target/kvorum $(if $(ETCD),--etcd='$(ETCD)') $(BENCH)
+	node test/programs/bench/main.ts --binary=target/kvorum $(if $(ETCD),--etcd='$(ETCD)') $(BENCH)
 
 sizing: target/kvorum
-	node test/bench/sizing.ts $(SIZING)
+	node test/programs/bench/sizing.ts $(SIZING)
 
 docs: $(deps) $(pages)
 	node scripts/docs/main.ts
 
 screenshots: $(deps) $(pages)
-	node test/ui/screenshots.ts
+	node test/programs/screenshots.ts
 
 lint: $(deps)
 	biome check --error-on-warnings .

@@ -18,7 +18,7 @@ import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { NODE_FLAGS } from '../src/server/threads/v8-tuning.ts';
-import { freePorts } from '../test/free-ports.ts';
+import { freePorts } from '../test/support/free-ports.ts';
 import { commandFor, EMULATOR } from './package/architectures.ts';
 
 const { values, positionals } = parseArgs({

@@ -9,7 +9,7 @@ import { metricsText } from '../../src/gateway/monitoring/metrics-text.ts';
 import { createNode } from '../../src/kvorum.ts';
 import { certificateFamily } from '../../src/node/metrics/network-families.ts';
 import { backupFamilies } from '../../src/server/backup/metrics.ts';
-import { freePorts } from '../../test/free-ports.ts';
+import { freePorts } from '../../test/support/free-ports.ts';
 import { code, page, prose, table } from './markdown.ts';
 
 type Metric = { name: string; type: string; help: string; labels: readonly string[] };

@@ -9,7 +9,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { freePorts } from '../../test/free-ports.ts';
+import { freePorts } from '../../test/support/free-ports.ts';
 import { commandFor } from './architectures.ts';
 
 /** The main script of the recording runs. */

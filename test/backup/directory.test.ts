@@ -4,10 +4,10 @@ import { execFileSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { createCluster } from '../cluster/processes.ts';
-import { COMMAND } from '../program.ts';
-import { nextTick, until } from '../wait.ts';
-import { Operator, stateOf } from './fixture.ts';
+import { Operator, stateOf } from '../support/backup/fixture.ts';
+import { createCluster } from '../support/cluster/processes.ts';
+import { COMMAND } from '../support/program.ts';
+import { nextTick, until } from '../support/wait.ts';
 
 t.setTimeout(900_000);
 

@@ -16,11 +16,11 @@ import { createNodeSource } from '../../src/server/backup/node-source.ts';
 import { embeddedConfig, throwUncaught } from '../../src/server/embedded.ts';
 import { startServer } from '../../src/server/server.ts';
 import { readBackup } from '../../src/server/settings/backup.ts';
-import { freePorts } from '../free-ports.ts';
-import { temporaryDirectory } from '../temporary-directory.ts';
-import { until } from '../wait.ts';
-import { Operator, stateOf } from './fixture.ts';
-import { FaultyS3, FULL, HANG } from './target/faulty-s3.ts';
+import { Operator, stateOf } from '../support/backup/fixture.ts';
+import { FaultyS3, FULL, HANG } from '../support/backup/target/faulty-s3.ts';
+import { freePorts } from '../support/free-ports.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { until } from '../support/wait.ts';
 
 t.setTimeout(900_000);
 

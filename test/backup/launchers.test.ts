@@ -3,11 +3,11 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { NodeProcess } from '../cluster/processes.ts';
-import { freePorts } from '../free-ports.ts';
-import { temporaryDirectory } from '../temporary-directory.ts';
-import { Operator } from './fixture.ts';
-import { TARGET_VARIABLES, targetIn } from './targets.ts';
+import { Operator } from '../support/backup/fixture.ts';
+import { TARGET_VARIABLES, targetIn } from '../support/backup/targets.ts';
+import { NodeProcess } from '../support/cluster/processes.ts';
+import { freePorts } from '../support/free-ports.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 t.setTimeout(900_000);
 

@@ -3,11 +3,11 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { createCluster } from '../cluster/processes.ts';
-import { clientFlags, createSecurity, ROOT_USER } from '../lifecycle/security.ts';
-import { nextPoll, until } from '../wait.ts';
-import { Operator, stateOf } from './fixture.ts';
-import { moveTimeline, TARGET_VARIABLES, targetIn } from './targets.ts';
+import { Operator, stateOf } from '../support/backup/fixture.ts';
+import { moveTimeline, TARGET_VARIABLES, targetIn } from '../support/backup/targets.ts';
+import { createCluster } from '../support/cluster/processes.ts';
+import { clientFlags, createSecurity, ROOT_USER } from '../support/lifecycle/security.ts';
+import { nextPoll, until } from '../support/wait.ts';
 
 t.setTimeout(900_000);
 

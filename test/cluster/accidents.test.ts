@@ -7,11 +7,11 @@ import { cpSync, existsSync, readdirSync, renameSync, rmSync, writeFileSync } fr
 import { join } from 'node:path';
 import t from 'tap';
 import { ConflictKind } from '../../include/node.ts';
-import { DiskFault } from './faulty-disk.ts';
-import { ALL, actionsOf, Operator, startOperated } from './operator.ts';
-import { createCluster } from './processes.ts';
+import { DiskFault } from '../support/cluster/faulty-disk.ts';
+import { ALL, actionsOf, Operator, startOperated } from '../support/cluster/operator.ts';
+import { createCluster } from '../support/cluster/processes.ts';
 
-const FAULTY_DISK = join(import.meta.dirname, 'faulty-disk.ts');
+const FAULTY_DISK = join(import.meta.dirname, '../support/cluster/faulty-disk.ts');
 
 const BUMP = ['--bump-revision', '1000000000', '--mark-compacted'];
 

@@ -1,6 +1,6 @@
 import t from 'tap';
 import { ErrorCode } from '../../include/rpc.ts';
-import { runCommand, startCluster } from './processes.ts';
+import { runCommand, startCluster } from '../support/cluster/processes.ts';
 
 t.setTimeout(290_000);
 

@@ -3,8 +3,13 @@
 import { rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import t from 'tap';
-import { startLoad } from './load.ts';
-import { createCluster, type ProcessCluster, runCommand, startCluster } from './processes.ts';
+import { startLoad } from '../support/cluster/load.ts';
+import {
+  createCluster,
+  type ProcessCluster,
+  runCommand,
+  startCluster,
+} from '../support/cluster/processes.ts';
 
 t.setTimeout(300_000);
 

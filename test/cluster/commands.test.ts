@@ -2,10 +2,10 @@
 
 import t from 'tap';
 import type { Client } from '../../include/client.ts';
-import { Child } from '../child.ts';
-import { COMMAND } from '../program.ts';
-import { until } from '../wait.ts';
-import { startCluster } from './processes.ts';
+import { Child } from '../support/child.ts';
+import { startCluster } from '../support/cluster/processes.ts';
+import { COMMAND } from '../support/program.ts';
+import { until } from '../support/wait.ts';
 
 /** Starts a command as a process, and collects its output. */
 function startProcess(args: readonly string[], endpoint: string): Child {

@@ -3,9 +3,9 @@
 import { connect } from 'node:net';
 import t from 'tap';
 import { ErrorCode } from '../../include/rpc.ts';
-import { freePorts } from '../free-ports.ts';
-import { RawClient } from '../rpc/raw-client.ts';
-import { runCommand, startCluster } from './processes.ts';
+import { runCommand, startCluster } from '../support/cluster/processes.ts';
+import { freePorts } from '../support/free-ports.ts';
+import { RawClient } from '../support/rpc/raw-client.ts';
 
 t.setTimeout(290_000);
 

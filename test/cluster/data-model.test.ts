@@ -3,10 +3,10 @@ import type { Client } from '../../include/client.ts';
 import { FrameType } from '../../include/rpc.ts';
 import { writeRequest } from '../../src/rpc/codecs/request.ts';
 import { decodeWatchEvents } from '../../src/rpc/codecs/watch.ts';
-import { watchOf } from '../kvstore/watch/watch-requests.ts';
-import { RawClient } from '../rpc/raw-client.ts';
-import { until } from '../wait.ts';
-import { startCluster } from './processes.ts';
+import { startCluster } from '../support/cluster/processes.ts';
+import { watchOf } from '../support/kvstore/watch/watch-requests.ts';
+import { RawClient } from '../support/rpc/raw-client.ts';
+import { until } from '../support/wait.ts';
 
 /** Adds one to a counter, by a transaction that would fail if it took effect twice. */
 async function increment(client: Client, key: string): Promise<void> {

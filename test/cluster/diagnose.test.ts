@@ -5,9 +5,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
 import { ServerExitCode } from '../../include/server.ts';
-import { freePorts } from '../free-ports.ts';
-import { ALL, actionsOf, Operator, startOperated } from './operator.ts';
-import { createCluster } from './processes.ts';
+import { ALL, actionsOf, Operator, startOperated } from '../support/cluster/operator.ts';
+import { createCluster } from '../support/cluster/processes.ts';
+import { freePorts } from '../support/free-ports.ts';
 
 t.setTimeout(900_000);
 

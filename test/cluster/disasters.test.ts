@@ -4,11 +4,11 @@ import { cpSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { ServerExitCode } from '../../include/server.ts';
-import { freePorts } from '../free-ports.ts';
-import { needs } from '../requirements.ts';
-import { createAuthority } from '../tls/authority.ts';
-import { ALL, actionsOf, Operator, startOperated } from './operator.ts';
-import { createCluster } from './processes.ts';
+import { ALL, actionsOf, Operator, startOperated } from '../support/cluster/operator.ts';
+import { createCluster } from '../support/cluster/processes.ts';
+import { freePorts } from '../support/free-ports.ts';
+import { needs } from '../support/requirements.ts';
+import { createAuthority } from '../support/tls/authority.ts';
 
 t.setTimeout(900_000);
 

@@ -6,13 +6,19 @@ import { pathToFileURL } from 'node:url';
 import t, { type Test } from 'tap';
 import type { Client } from '../../include/client.ts';
 import { ErrorCode, KvorumError } from '../../include/rpc.ts';
-import { until } from '../wait.ts';
-import { DiskFault } from './faulty-disk.ts';
-import { createCluster, type NodeProcess, type ProcessCluster } from './processes.ts';
+import { DiskFault } from '../support/cluster/faulty-disk.ts';
+import {
+  createCluster,
+  type NodeProcess,
+  type ProcessCluster,
+} from '../support/cluster/processes.ts';
+import { until } from '../support/wait.ts';
 
 t.setTimeout(180_000);
 
-const FAULTY_DISK = pathToFileURL(resolve(import.meta.dirname, 'faulty-disk.ts')).href;
+const FAULTY_DISK = pathToFileURL(
+  resolve(import.meta.dirname, '../support/cluster/faulty-disk.ts'),
+).href;
 
 /** A cluster whose nodes accept injected disk faults. */
 type Spoilt = {

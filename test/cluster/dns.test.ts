@@ -3,9 +3,9 @@
 import { Resolver } from 'node:dns/promises';
 import t from 'tap';
 import { registerService } from '../../src/client/recipes/services.ts';
-import { freePorts } from '../free-ports.ts';
-import { until } from '../wait.ts';
-import { createCluster } from './processes.ts';
+import { createCluster } from '../support/cluster/processes.ts';
+import { freePorts } from '../support/free-ports.ts';
+import { until } from '../support/wait.ts';
 
 t.setTimeout(60_000);
 t.test('DNS records expire with a lease, and without quorum at --dns-stale', async (t) => {

@@ -3,12 +3,12 @@
 import { request } from 'node:http';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { urlFlags, urlOf } from '../conformance/servers.ts';
-import { freePorts } from '../free-ports.ts';
-import { answerTo } from '../http-client.ts';
-import { temporaryDirectory } from '../temporary-directory.ts';
-import { until } from '../wait.ts';
-import { type LogLine, NodeProcess, runCommand } from './processes.ts';
+import { type LogLine, NodeProcess, runCommand } from '../support/cluster/processes.ts';
+import { urlFlags, urlOf } from '../support/conformance/servers.ts';
+import { freePorts } from '../support/free-ports.ts';
+import { answerTo } from '../support/http-client.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { until } from '../support/wait.ts';
 
 t.setTimeout(240_000);
 

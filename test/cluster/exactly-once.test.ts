@@ -5,8 +5,8 @@
 
 import t from 'tap';
 import type { Client } from '../../include/client.ts';
-import { until } from '../wait.ts';
-import { type ProcessCluster, startCluster } from './processes.ts';
+import { type ProcessCluster, startCluster } from '../support/cluster/processes.ts';
+import { until } from '../support/wait.ts';
 
 const WORKERS = 32;
 

@@ -2,8 +2,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
 import { FLUSH_MS } from '../../include/kvstore.ts';
 import { TRIM_INTERVAL_MS } from '../../include/node.ts';
-import { findLost, startLoad } from './load.ts';
-import { startCluster } from './processes.ts';
+import { findLost, startLoad } from '../support/cluster/load.ts';
+import { startCluster } from '../support/cluster/processes.ts';
 
 t.test('kill -9 of all nodes under load loses no acknowledged write', async (t) => {
   const cluster = await startCluster(t);

@@ -2,8 +2,8 @@ import { connect as dial, type Socket } from 'node:net';
 import t from 'tap';
 import { NO_NODE } from '../../include/node.ts';
 import { ConnectionRole, FrameType, PROTOCOL_VERSION } from '../../include/rpc.ts';
-import { startHostileStream } from '../chaos/hostile-stream.ts';
-import { startCluster } from './processes.ts';
+import { startHostileStream } from '../support/chaos/hostile-stream.ts';
+import { startCluster } from '../support/cluster/processes.ts';
 
 function frame(type: number, id: number, body: Buffer): Buffer {
   const bytes = Buffer.alloc(10 + body.length);

@@ -2,11 +2,11 @@
 
 import t, { type Test } from 'tap';
 import { JOB_GRACE_MS } from '../../src/commands/line/job.ts';
-import { Child } from '../child.ts';
-import { startOneNode } from '../commands/one-node.ts';
-import { PROGRAM } from '../program.ts';
-import { nextPoll, until } from '../wait.ts';
-import { writeJob } from './job-script.ts';
+import { Child } from '../support/child.ts';
+import { writeJob } from '../support/cluster/job-script.ts';
+import { startOneNode } from '../support/commands/one-node.ts';
+import { PROGRAM } from '../support/program.ts';
+import { nextPoll, until } from '../support/wait.ts';
 
 t.setTimeout(300_000);
 

@@ -2,7 +2,7 @@
 
 import t from 'tap';
 import type { Client } from '../../include/client.ts';
-import { startCluster } from './processes.ts';
+import { startCluster } from '../support/cluster/processes.ts';
 
 const KEYS = 40_000;
 const TRANSACTION_KEYS = 100;

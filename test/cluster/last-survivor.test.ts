@@ -2,9 +2,9 @@
 
 import t from 'tap';
 import { Role } from '../../include/node.ts';
-import { until } from '../wait.ts';
-import { startLoad } from './load.ts';
-import { startCluster } from './processes.ts';
+import { startLoad } from '../support/cluster/load.ts';
+import { startCluster } from '../support/cluster/processes.ts';
+import { until } from '../support/wait.ts';
 
 t.setTimeout(300_000);
 

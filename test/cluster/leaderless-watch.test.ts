@@ -1,9 +1,9 @@
 /** A command that follows changes does not stay silent on a member without a leader. */
 
 import t from 'tap';
-import { startCommand } from '../commands/fake-terminal.ts';
-import { addUser, enableAuth, PASSWORD } from '../node/admit/auth-fixture.ts';
-import { startCluster } from './processes.ts';
+import { startCluster } from '../support/cluster/processes.ts';
+import { startCommand } from '../support/commands/fake-terminal.ts';
+import { addUser, enableAuth, PASSWORD } from '../support/node/admit/auth-fixture.ts';
 
 t.setTimeout(300_000);
 

@@ -5,9 +5,9 @@ import { connect as connectHttp2 } from 'node:http2';
 import { connect } from 'node:net';
 import t from 'tap';
 import { connect as connectNative } from '../../src/client/connect.ts';
-import { startAsEtcd, urlOf } from '../conformance/servers.ts';
-import { freePorts } from '../free-ports.ts';
-import { temporaryDirectory } from '../temporary-directory.ts';
+import { startAsEtcd, urlOf } from '../support/conformance/servers.ts';
+import { freePorts } from '../support/free-ports.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 t.setTimeout(120_000);
 

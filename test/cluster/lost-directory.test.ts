@@ -5,8 +5,13 @@ import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { AlarmKind } from '../../include/kvstore.ts';
 import { ErrorCode } from '../../include/rpc.ts';
-import { until } from '../wait.ts';
-import { createCluster, type LogLine, type ProcessCluster, runCommand } from './processes.ts';
+import {
+  createCluster,
+  type LogLine,
+  type ProcessCluster,
+  runCommand,
+} from '../support/cluster/processes.ts';
+import { until } from '../support/wait.ts';
 
 const ALL = [0, 1, 2];
 

@@ -4,10 +4,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
 import type { Client, MembersReply } from '../../include/client.ts';
 import { TRIM_INTERVAL_MS } from '../../include/node.ts';
-import { freePorts } from '../free-ports.ts';
-import { nextPoll, until } from '../wait.ts';
-import { findLost, startLoad } from './load.ts';
-import { runCommand, startCluster } from './processes.ts';
+import { findLost, startLoad } from '../support/cluster/load.ts';
+import { runCommand, startCluster } from '../support/cluster/processes.ts';
+import { freePorts } from '../support/free-ports.ts';
+import { nextPoll, until } from '../support/wait.ts';
 
 /** Polls the member list until it satisfies a condition. */
 function untilMembers(

@@ -27,9 +27,9 @@ import {
 } from '../../src/rpc/codecs/connection.ts';
 import { writeMessage } from '../../src/rpc/codecs/raft.ts';
 import { writeReport } from '../../src/rpc/codecs/report.ts';
-import { CLIENT_HELLO, RawClient } from '../rpc/raw-client.ts';
-import { until } from '../wait.ts';
-import { type ProcessCluster, startCluster } from './processes.ts';
+import { type ProcessCluster, startCluster } from '../support/cluster/processes.ts';
+import { CLIENT_HELLO, RawClient } from '../support/rpc/raw-client.ts';
+import { until } from '../support/wait.ts';
 
 const NON_MEMBER = 100;
 const ABSURD_TERM = 2 ** 48 - 2;

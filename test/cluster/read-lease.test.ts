@@ -2,8 +2,8 @@
 
 import t from 'tap';
 import { MetricKind } from '../../include/metrics.ts';
-import { until } from '../wait.ts';
-import { createCluster, type ProcessCluster, runCommand } from './processes.ts';
+import { createCluster, type ProcessCluster, runCommand } from '../support/cluster/processes.ts';
+import { until } from '../support/wait.ts';
 
 t.setTimeout(120_000);
 

@@ -4,11 +4,11 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { ROOT } from '../../include/kvstore.ts';
-import { runCommand, startCommand } from '../commands/fake-terminal.ts';
-import { startOneNode } from '../commands/one-node.ts';
-import { enableAuth, PASSWORD } from '../node/admit/auth-fixture.ts';
-import { until } from '../wait.ts';
-import { startCluster } from './processes.ts';
+import { startCluster } from '../support/cluster/processes.ts';
+import { runCommand, startCommand } from '../support/commands/fake-terminal.ts';
+import { startOneNode } from '../support/commands/one-node.ts';
+import { enableAuth, PASSWORD } from '../support/node/admit/auth-fixture.ts';
+import { until } from '../support/wait.ts';
 
 t.setTimeout(600_000);
 

@@ -1,6 +1,6 @@
 import t from 'tap';
 import { ErrorCode, KvorumError } from '../../include/rpc.ts';
-import { createCluster, runCommand, startCluster } from './processes.ts';
+import { createCluster, runCommand, startCluster } from '../support/cluster/processes.ts';
 
 t.test('each of three nodes serves the CLI', async (t) => {
   const cluster = await startCluster(t);

@@ -2,7 +2,12 @@ import { writeFile } from 'node:fs/promises';
 import { createServer, type Server } from 'node:net';
 import { join } from 'node:path';
 import t from 'tap';
-import { createCluster, NodeProcess, runCommand, startCluster } from './processes.ts';
+import {
+  createCluster,
+  NodeProcess,
+  runCommand,
+  startCluster,
+} from '../support/cluster/processes.ts';
 
 const refused: readonly (readonly [name: string, args: readonly string[], message: RegExp])[] = [
   ['an id that is not given', [], /--id is not given: expected the number of a node/],

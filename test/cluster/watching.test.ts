@@ -2,8 +2,8 @@
 
 import t from 'tap';
 import { WatchError, type WatchEvents } from '../../include/client.ts';
-import { until } from '../wait.ts';
-import { startCluster } from './processes.ts';
+import { startCluster } from '../support/cluster/processes.ts';
+import { until } from '../support/wait.ts';
 
 t.test('a watch sees every write once and in order, whichever node is killed', async (t) => {
   const cluster = await startCluster(t);

@@ -9,9 +9,9 @@ import manifest from '../../package.json' with { type: 'json' };
 import schema from '../../packaging/helm/kvorum/values.schema.json' with { type: 'json' };
 import { readConfigFile } from '../../src/commands/server/config-file.ts';
 import { SETTING_NAMES, SettingGroup, settingOf } from '../../src/server/settings/table.ts';
-import { skipFileWithout } from '../requirements.ts';
-import { RECIPES } from './recipes.ts';
-import { ACCEPTED, REFUSED, TESTED_ELSEWHERE } from './value-changes.ts';
+import { RECIPES } from '../support/helm/recipes.ts';
+import { ACCEPTED, REFUSED, TESTED_ELSEWHERE } from '../support/helm/value-changes.ts';
+import { skipFileWithout } from '../support/requirements.ts';
 
 skipFileWithout('helm');
 
@@ -204,7 +204,7 @@ t.test('each value and each recipe of the manual has a case on the real node', a
   for (const path of pathsOf(parse(readFileSync(join(CHART, 'values.yaml'), 'utf8')))) {
     t.ok(new RegExp(`(^|,)${path}\\b`).test(tried.join()), `value-changes.ts has ${path}`);
   }
-  const sources = globSync(`${import.meta.dirname}/*.ts`)
+  const sources = globSync(`${import.meta.dirname}/../{helm,extended/helm,support/helm}/*.ts`)
     .map((path) => readFileSync(path))
     .join();
   for (const section of RECIPES.keys()) t.ok(sources.includes(`follow('${section}'`), section);

@@ -1,6 +1,5 @@
 /** The main path of docs/operate/helm.md on a real node, while clients write. */
 
-import { run } from '../kube-node/processes.ts';
 import {
   expectMembers,
   expectRefusal,
@@ -10,8 +9,9 @@ import {
   readSecrets,
   THREE,
   UPGRADE,
-} from './release.ts';
-import { runSteps } from './stage.ts';
+} from '../support/helm/release.ts';
+import { runSteps } from '../support/helm/stage.ts';
+import { run } from '../support/kube-node/processes.ts';
 
 await runSteps({
   'the chart installs': install,

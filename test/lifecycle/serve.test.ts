@@ -6,12 +6,12 @@ import t, { type Test } from 'tap';
 import { AuthAction } from '../../include/kvstore.ts';
 import { PROTOCOL_VERSION } from '../../include/rpc.ts';
 import { BCRYPT_COST_MIN } from '../../src/base/passwords/passwords.ts';
-import { runCommand } from '../cluster/processes.ts';
-import { keepTemporaryFilesInMemory } from '../memory-directory.ts';
-import { needsHistory, unpackRelease } from '../upgrade/releases.ts';
-import { nextPoll, until } from '../wait.ts';
-import { Deployment, endpointOf, type Server } from './deployment.ts';
-import { clientFlags, GUEST_USER, MODES, ROOT_USER } from './security.ts';
+import { runCommand } from '../support/cluster/processes.ts';
+import { Deployment, endpointOf, type Server } from '../support/lifecycle/deployment.ts';
+import { clientFlags, GUEST_USER, MODES, ROOT_USER } from '../support/lifecycle/security.ts';
+import { keepTemporaryFilesInMemory } from '../support/memory-directory.ts';
+import { needsHistory, unpackRelease } from '../support/upgrade/releases.ts';
+import { nextPoll, until } from '../support/wait.ts';
 
 keepTemporaryFilesInMemory();
 t.setTimeout(900_000);

@@ -4,12 +4,12 @@
  */
 
 import t, { type Test } from 'tap';
-import { Child } from '../child.ts';
-import { etcdctl } from '../conformance/etcdctl.ts';
-import { needs } from '../requirements.ts';
-import { Deployment, type Server } from './deployment.ts';
-import { callGateway, PREFIX } from './requests.ts';
-import { clientFlags, GUEST_USER, MODES, ROOT_USER } from './security.ts';
+import { Child } from '../support/child.ts';
+import { etcdctl } from '../support/conformance/etcdctl.ts';
+import { Deployment, type Server } from '../support/lifecycle/deployment.ts';
+import { callGateway, PREFIX } from '../support/lifecycle/requests.ts';
+import { clientFlags, GUEST_USER, MODES, ROOT_USER } from '../support/lifecycle/security.ts';
+import { needs } from '../support/requirements.ts';
 
 t.setTimeout(900_000);
 

@@ -3,12 +3,12 @@
 import { randomBytes } from 'node:crypto';
 import t, { type Test } from 'tap';
 import { createEtcdSide } from '../../src/commands/backups/migrate/etcd-side.ts';
-import { type ApiServer, startApiServer } from '../conformance/api-server.ts';
-import { needs, needsAll, skipFile, skipFileWithout } from '../requirements.ts';
-import { nextPoll, until } from '../wait.ts';
-import { lostOf, startWriter, storedBelow } from './ledger.ts';
-import { startLockHolder } from './lock-holder.ts';
-import { guideBlock, HOSTS, Site, type Unit } from './site.ts';
+import { type ApiServer, startApiServer } from '../support/conformance/api-server.ts';
+import { lostOf, startWriter, storedBelow } from '../support/migration/ledger.ts';
+import { startLockHolder } from '../support/migration/lock-holder.ts';
+import { guideBlock, HOSTS, Site, type Unit } from '../support/migration/site.ts';
+import { needs, needsAll, skipFile, skipFileWithout } from '../support/requirements.ts';
+import { nextPoll, until } from '../support/wait.ts';
 
 skipFileWithout('etcd', 'etcdctl', 'curl');
 skipFile(needsAll({ root: process.getuid?.() === 0 }));

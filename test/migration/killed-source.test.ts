@@ -1,5 +1,5 @@
 /** A cutover survives `kill -9` of etcd's leader. */
 
-import { testKillsOf } from './kills.ts';
+import { testKillsOf } from '../support/migration/kills.ts';
 
 testKillsOf('etcd');

@@ -3,8 +3,8 @@
 import { readFileSync } from 'node:fs';
 import t from 'tap';
 import { CLIENT_GUIDES, packagedGuide } from '../../scripts/client-guides.ts';
-import { findBrokenLinks } from '../tidy/documents.ts';
-import { createSource, type Source } from '../tidy/source.ts';
+import { findBrokenLinks } from '../support/tidy/documents.ts';
+import { createSource, type Source } from '../support/tidy/source.ts';
 
 function read(path: string): Source {
   const text = readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8');

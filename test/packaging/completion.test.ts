@@ -5,10 +5,10 @@ import { chmod, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import t from 'tap';
 import { COMPLETION_SCRIPTS } from '../../src/commands/tools/completion.ts';
-import { runCommand } from '../cluster/processes.ts';
-import { SHELL_COMMAND } from '../program.ts';
-import { needs } from '../requirements.ts';
-import { temporaryDirectory } from '../temporary-directory.ts';
+import { runCommand } from '../support/cluster/processes.ts';
+import { SHELL_COMMAND } from '../support/program.ts';
+import { needs } from '../support/requirements.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const directory = temporaryDirectory(t);
 const program = join(directory, 'kvorum');

@@ -9,8 +9,8 @@ import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import t from 'tap';
 import manifest from '../../package.json' with { type: 'json' };
-import { findProgram, needs, needsAll } from '../requirements.ts';
-import { temporaryDirectory } from '../temporary-directory.ts';
+import { findProgram, needs, needsAll } from '../support/requirements.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const root = resolve(import.meta.dirname, '../..');
 

@@ -19,13 +19,13 @@ import {
   EMULATOR_LIMIT,
 } from '../../scripts/package/architectures.ts';
 import { createAuthority, issueCertificate } from '../../src/tls/certificates/issue.ts';
-import { probeMachine } from '../chaos/machine.ts';
-import { listenOnLoopback } from '../free-ports.ts';
-import { startInProcess } from '../gateway/in-process.ts';
-import { findProgram, needsAll, skipFileWithout } from '../requirements.ts';
-import { temporaryDirectory } from '../temporary-directory.ts';
-import { createVolume, exec, type Image, unpack } from './container.ts';
-import { recipe } from './recipe.ts';
+import { probeMachine } from '../support/chaos/machine.ts';
+import { listenOnLoopback } from '../support/free-ports.ts';
+import { startInProcess } from '../support/gateway/in-process.ts';
+import { createVolume, exec, type Image, unpack } from '../support/packaging/container.ts';
+import { recipe } from '../support/packaging/recipe.ts';
+import { findProgram, needsAll, skipFileWithout } from '../support/requirements.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 skipFileWithout('apt-get', 'dpkg-deb', 'prlimit', EMULATOR, 'skopeo', 'umoci');
 t.setTimeout(1_400_000);

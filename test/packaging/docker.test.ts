@@ -2,12 +2,12 @@
 
 import { join } from 'node:path';
 import t from 'tap';
-import { BINARY, buildImage } from '../kube-node/images.ts';
-import { isolate } from '../kube-node/isolate.ts';
-import { attempt, run, startDaemon, untilSucceeds } from '../kube-node/processes.ts';
-import { findProgram, skipFileWithout } from '../requirements.ts';
-import { ROOT } from '../runner/suites.ts';
-import { recipe } from './recipe.ts';
+import { BINARY, buildImage } from '../support/kube-node/images.ts';
+import { isolate } from '../support/kube-node/isolate.ts';
+import { attempt, run, startDaemon, untilSucceeds } from '../support/kube-node/processes.ts';
+import { recipe } from '../support/packaging/recipe.ts';
+import { findProgram, skipFileWithout } from '../support/requirements.ts';
+import { ROOT } from '../support/runner/suites.ts';
 
 skipFileWithout('dockerd', 'docker', 'docker-compose', 'skopeo', 'iptables');
 t.setTimeout(900_000);

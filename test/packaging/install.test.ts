@@ -12,9 +12,9 @@ import { promisify } from 'node:util';
 import { transformSync } from 'esbuild';
 import t, { type Test } from 'tap';
 import manifest from '../../package.json' with { type: 'json' };
-import { Child } from '../child.ts';
-import { findProgram, needsAll, type SkipOptions } from '../requirements.ts';
-import { temporaryDirectory } from '../temporary-directory.ts';
+import { Child } from '../support/child.ts';
+import { findProgram, needsAll, type SkipOptions } from '../support/requirements.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const ROOT = resolve(import.meta.dirname, '../..');
 
@@ -178,8 +178,11 @@ t.test(`the tarball on Node ${OLDEST_NODE}`, needsNamespace(), async (t) => {
   t.match(await run([kvorum, 'version'], project, env), `node version: ${OLDEST_NODE}\n`);
   await t.test('runs a development cluster', (t) => putAndGet(t, [kvorum], env));
 
-  cpSync(join(import.meta.dirname, 'oldest-node.mjs'), join(project, 'oldest-node.mjs'));
-  const s3 = readFileSync(join(import.meta.dirname, '../backup/target/faulty-s3.ts'));
+  cpSync(
+    join(import.meta.dirname, '../support/packaging/oldest-node.mjs'),
+    join(project, 'oldest-node.mjs'),
+  );
+  const s3 = readFileSync(join(import.meta.dirname, '../support/backup/target/faulty-s3.ts'));
   writeFileSync(join(project, 'faulty-s3.mjs'), transformSync(s3, { loader: 'ts' }).code);
   mkdirSync(join(project, 'work'));
   const isolated = ['unshare', '-rn', 'sh', '-c', 'ip link set lo up && exec "$@"', 'sh'];

@@ -12,9 +12,9 @@ import { dirname, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import t from 'tap';
 import manifest from '../../package.json' with { type: 'json' };
-import { Child } from '../child.ts';
-import { freePorts } from '../free-ports.ts';
-import { temporaryDirectory } from '../temporary-directory.ts';
+import { Child } from '../support/child.ts';
+import { freePorts } from '../support/free-ports.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 /** Runs a command as a user would, without the test runner's NODE_OPTIONS. */
 const PLAIN = ['-u', 'NODE_OPTIONS'];

@@ -6,10 +6,10 @@ import { createServer } from 'node:http';
 import { join } from 'node:path';
 import t from 'tap';
 import manifest from '../../package.json' with { type: 'json' };
-import { listenOnLoopback } from '../free-ports.ts';
-import { findProgram, needs } from '../requirements.ts';
-import { ROOT } from '../runner/suites.ts';
-import { temporaryDirectory } from '../temporary-directory.ts';
+import { listenOnLoopback } from '../support/free-ports.ts';
+import { findProgram, needs } from '../support/requirements.ts';
+import { ROOT } from '../support/runner/suites.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 type Result = { readonly isOk: boolean; readonly output: string };
 

@@ -3,10 +3,10 @@
 import { chmod, readFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { Child } from '../child.ts';
-import { createCluster, NodeProcess, runCommand } from '../cluster/processes.ts';
-import { needs } from '../requirements.ts';
-import { until } from '../wait.ts';
+import { Child } from '../support/child.ts';
+import { createCluster, NodeProcess, runCommand } from '../support/cluster/processes.ts';
+import { needs } from '../support/requirements.ts';
+import { until } from '../support/wait.ts';
 
 /** Prints each datagram to a socket as a line. Perl is on every Debian; Node has no such socket. */
 const RECEIVER = `

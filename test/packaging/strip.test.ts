@@ -5,7 +5,7 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import t from 'tap';
 import { strip } from '../../scripts/package/strip.ts';
-import { temporaryDirectory } from '../temporary-directory.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const ADDON = '@lmdb/lmdb-linux-x64/node.napi.glibc.node';
 const require = createRequire(import.meta.url);

@@ -4,11 +4,11 @@ import t, { type Test } from 'tap';
 import type { Client } from '../../include/client.ts';
 import { DowngradeAction, REQUEST_BYTES_MAX } from '../../include/kvstore.ts';
 import { ErrorCode, PROTOCOL_VERSION } from '../../include/rpc.ts';
-import { findLost, startLoad } from '../cluster/load.ts';
-import { createCluster } from '../cluster/processes.ts';
-import { RELEASES } from '../released/releases.ts';
-import { until } from '../wait.ts';
-import { needsHistory, unpackRelease } from './releases.ts';
+import { findLost, startLoad } from '../support/cluster/load.ts';
+import { createCluster } from '../support/cluster/processes.ts';
+import { RELEASES } from '../support/released/releases.ts';
+import { needsHistory, unpackRelease } from '../support/upgrade/releases.ts';
+import { until } from '../support/wait.ts';
 
 /** The protocol version of release 0.1. */
 const OLDER = 2;

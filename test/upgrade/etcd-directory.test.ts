@@ -4,12 +4,12 @@ import t from 'tap';
 import { DowngradeAction } from '../../include/kvstore.ts';
 import { PROTOCOL_VERSION } from '../../include/rpc.ts';
 import { connect } from '../../src/client/connect.ts';
-import { Site } from '../differential/deployments/site.ts';
-import { freePorts } from '../free-ports.ts';
-import { RELEASES } from '../released/releases.ts';
-import { needs } from '../requirements.ts';
-import { until } from '../wait.ts';
-import { needsHistory, unpackRelease } from './releases.ts';
+import { Site } from '../support/differential/deployments/site.ts';
+import { freePorts } from '../support/free-ports.ts';
+import { RELEASES } from '../support/released/releases.ts';
+import { needs } from '../support/requirements.ts';
+import { needsHistory, unpackRelease } from '../support/upgrade/releases.ts';
+import { until } from '../support/wait.ts';
 
 const flags = `--name=m --data-dir=m
   --listen-client-urls=http://$CLIENT --advertise-client-urls=http://$CLIENT

@@ -7,11 +7,11 @@ import t, { type Test } from 'tap';
 import { PROTOCOL_VERSION } from '../../include/rpc.ts';
 import { jsonCodec } from '../../src/client/values/codecs.ts';
 import { createCollection } from '../../src/client/values/collection.ts';
-import { CELLS } from '../client/values/update-table.ts';
-import { type ProcessCluster, runCommand, startCluster } from '../cluster/processes.ts';
-import { exportedNames } from '../released/exported-names.ts';
-import { RELEASE_NAMES, type ReleaseName, releasesSince } from '../released/releases.ts';
-import { needsHistory, ROOT, type Unpacked, unpackRelease } from './releases.ts';
+import { CELLS } from '../support/client/values/update-table.ts';
+import { type ProcessCluster, runCommand, startCluster } from '../support/cluster/processes.ts';
+import { exportedNames } from '../support/released/exported-names.ts';
+import { RELEASE_NAMES, type ReleaseName, releasesSince } from '../support/released/releases.ts';
+import { needsHistory, ROOT, type Unpacked, unpackRelease } from '../support/upgrade/releases.ts';
 
 /** Objects that only kvorum creates. They gain members, so a program's own copy is not checked. */
 const HANDLES = ['Client', 'EmbeddedNode', 'Raft'];

@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import t from 'tap';
 import { DowngradeAction } from '../../include/kvstore.ts';
 import { ErrorCode } from '../../include/rpc.ts';
-import { createCluster, runCommand } from '../cluster/processes.ts';
-import { RELEASES } from '../released/releases.ts';
-import { nextPoll, until } from '../wait.ts';
-import { needsHistory, unpackRelease } from './releases.ts';
+import { createCluster, runCommand } from '../support/cluster/processes.ts';
+import { RELEASES } from '../support/released/releases.ts';
+import { needsHistory, unpackRelease } from '../support/upgrade/releases.ts';
+import { nextPoll, until } from '../support/wait.ts';
 
 const IDS = [0, 1];
 

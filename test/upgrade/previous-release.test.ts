@@ -4,14 +4,14 @@
  */
 
 import t from 'tap';
-import { PROGRAM } from '../program.ts';
-import { RELEASE_NAMES } from '../released/releases.ts';
-import { commandCases } from './comparison/commands.ts';
-import { differences, parseOutput } from './comparison/differences.ts';
-import { libraryCases } from './comparison/library.ts';
-import { routeCases } from './comparison/routes.ts';
-import { type Case, createStage, type Result } from './comparison/stage.ts';
-import { needsHistory, ROOT, unpackRelease } from './releases.ts';
+import { PROGRAM } from '../support/program.ts';
+import { RELEASE_NAMES } from '../support/released/releases.ts';
+import { commandCases } from '../support/upgrade/comparison/commands.ts';
+import { differences, parseOutput } from '../support/upgrade/comparison/differences.ts';
+import { libraryCases } from '../support/upgrade/comparison/library.ts';
+import { routeCases } from '../support/upgrade/comparison/routes.ts';
+import { type Case, createStage, type Result } from '../support/upgrade/comparison/stage.ts';
+import { needsHistory, ROOT, unpackRelease } from '../support/upgrade/releases.ts';
 
 /** The cases whose result has changed on purpose, and why the old one was wrong. */
 const CORRECTED: readonly (readonly [cases: RegExp, reason: string])[] = [];

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import * as forceTokens from '../../src/server/bootstrap/force-tokens.ts';
 import * as replicaState from '../../src/server/bootstrap/replica-state.ts';
-import { needsHistory, unpackRelease } from './releases.ts';
+import { needsHistory, unpackRelease } from '../support/upgrade/releases.ts';
 
 t.test('the files keep their meaning in a downgrade and an upgrade', needsHistory(), async (t) => {
   const folder = join((await unpackRelease('0.3')).directory, 'src/server/bootstrap');

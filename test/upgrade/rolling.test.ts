@@ -5,13 +5,13 @@ import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import type { Client } from '../../include/client.ts';
 import { ErrorCode, PROTOCOL_VERSION } from '../../include/rpc.ts';
-import { findLost, startLoad } from '../cluster/load.ts';
-import { createCluster, type ProcessCluster, runCommand } from '../cluster/processes.ts';
-import { freePorts } from '../free-ports.ts';
-import { ROOT_LOGIN } from '../released/contents.ts';
-import { RELEASE_NAMES, RELEASES, type ReleaseName } from '../released/releases.ts';
-import { until } from '../wait.ts';
-import { needsHistory, unpackRelease } from './releases.ts';
+import { findLost, startLoad } from '../support/cluster/load.ts';
+import { createCluster, type ProcessCluster, runCommand } from '../support/cluster/processes.ts';
+import { freePorts } from '../support/free-ports.ts';
+import { ROOT_LOGIN } from '../support/released/contents.ts';
+import { RELEASE_NAMES, RELEASES, type ReleaseName } from '../support/released/releases.ts';
+import { needsHistory, unpackRelease } from '../support/upgrade/releases.ts';
+import { until } from '../support/wait.ts';
 
 const IDS = [0, 1, 2];
 

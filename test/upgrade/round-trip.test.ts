@@ -5,11 +5,11 @@ import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { DowngradeAction } from '../../include/kvstore.ts';
 import { PROTOCOL_VERSION } from '../../include/rpc.ts';
-import { findLost, startLoad } from '../cluster/load.ts';
-import { createCluster, runCommand } from '../cluster/processes.ts';
-import { RELEASES, type ReleaseName, releasesSince } from '../released/releases.ts';
-import { nextPoll, until } from '../wait.ts';
-import { needsHistory, unpackRelease } from './releases.ts';
+import { findLost, startLoad } from '../support/cluster/load.ts';
+import { createCluster, runCommand } from '../support/cluster/processes.ts';
+import { RELEASES, type ReleaseName, releasesSince } from '../support/released/releases.ts';
+import { needsHistory, unpackRelease } from '../support/upgrade/releases.ts';
+import { nextPoll, until } from '../support/wait.ts';
 
 const IDS = [0, 1, 2];
 

@@ -2,9 +2,9 @@
 
 import t, { type Test } from 'tap';
 import { PROTOCOL_VERSION } from '../../include/rpc.ts';
-import { findLost, startLoad } from '../cluster/load.ts';
-import { createCluster } from '../cluster/processes.ts';
-import { until } from '../wait.ts';
+import { findLost, startLoad } from '../support/cluster/load.ts';
+import { createCluster } from '../support/cluster/processes.ts';
+import { until } from '../support/wait.ts';
 
 const OLDER = PROTOCOL_VERSION - 1;
 

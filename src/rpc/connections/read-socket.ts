@@ -6,7 +6,7 @@
  * Node's `onread` option does this, but only for outgoing sockets. For other sockets, this file
  * sets the internal symbols behind that option, which it finds once by their values. If a Node
  * version stores them differently, only speed suffers: sockets fall back to `data` events, and
- * `test/rpc/connections/read-socket.test.ts` reports it.
+ * `test/quick/rpc/connections/read-socket.test.ts` reports it.
  *
  * Invariants: chunks arrive in order, each in its own event-loop callback; a paused socket stops
  * reading immediately. `end`, `error`, `close` and timeouts behave as usual.

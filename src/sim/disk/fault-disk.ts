@@ -1,6 +1,6 @@
 /**
  * An in-memory disk that loses unsynced data, tears writes in progress, and fails on request. It
- * implements the contract of src/node/disk/disk.ts (tested in test/node/disk/disk.test.ts).
+ * implements the contract of src/node/disk/disk.ts (tested in test/quick/node/disk/disk.test.ts).
  *
  * Each file has two versions: the page cache, which survives a process crash, and the platter,
  * which survives a power failure. So do a directory's entries. A write reaches the cache

@@ -3,7 +3,8 @@
  * from an earlier cluster.
  *
  * This simulator's checks assume one history, so the faults strike one at a time, and after every
- * member has stored the incarnations of the others. test/sim/recovery/ combines them freely.
+ * member has stored the incarnations of the others. test/support/sim/recovery/ combines them
+ * freely.
  */
 
 import { type CoreMessage, MessageType, Role } from '../../../include/node.ts';

@@ -14,8 +14,8 @@ import { parseLocation } from '../../../src/backup/target/location.ts';
 import { openTarget } from '../../../src/backup/target/open-target.ts';
 import { readS3Settings } from '../../../src/backup/target/s3-settings.ts';
 import type { Environment, Target } from '../../../src/backup/target/target.ts';
-import { commandLine } from '../../program.ts';
-import { FaultyS3, reject, xml } from './faulty-s3.ts';
+import { FaultyS3, reject, xml } from '../../support/backup/target/faulty-s3.ts';
+import { commandLine } from '../../support/program.ts';
 
 const home = t.testdir({ '.aws': { credentials: 'aws_access_key_id=a\naws_secret_access_key=s' } });
 const tokenFile = join(home, 'token');

@@ -1,0 +1,187 @@
+/** The voting application: its HTTP API, its vote counts and its web page. */
+
+import { get } from 'node:http';
+import { createInterface } from 'node:readline';
+import t from 'tap';
+import { needsBrowser, openBrowser } from '../../support/browser.ts';
+import { startCluster } from '../../support/cluster/processes.ts';
+import { startVoting } from '../../support/examples/start-voting.ts';
+import { until } from '../../support/wait.ts';
+
+async function ask(
+  place: string,
+  method = 'GET',
+  body?: unknown,
+): Promise<{ readonly status: number; readonly answer: Record<string, never> }> {
+  const text = typeof body === 'string' ? body : JSON.stringify(body);
+  const response = await fetch(place, { method, ...(body === undefined ? {} : { body: text }) });
+  return { status: response.status, answer: (await response.json()) as Record<string, never> };
+}
+
+/** Follows the results, and reconnects at its last position after every `eachCount` events. */
+class Follower {
+  readonly changes: Record<string, number>[] = [];
+  readonly #place: string;
+  readonly #eachCount: number;
+  #lastId = '';
+
+  constructor(place: string, eachCount: number) {
+    this.#place = place;
+    this.#eachCount = eachCount;
+    this.#listen();
+  }
+
+  /** Waits until the latest count of each option is as expected. */
+  async until(expected: Readonly<Record<string, number>>): Promise<void> {
+    const isCounted = (): boolean => {
+      const latest = Object.assign({}, ...this.changes);
+      return Object.keys(expected).every((option) => latest[option] === expected[option]);
+    };
+    await until(isCounted, { what: `the counts ${JSON.stringify(expected)}` });
+  }
+
+  #listen(): void {
+    const headers = this.#lastId === '' ? {} : { 'Last-Event-ID': this.#lastId };
+    let heardCount = 0;
+    const request = get(this.#place, { headers, agent: false }, (response) => {
+      const lines = createInterface({ input: response });
+      lines.on('error', () => undefined); // it is aborted; 'close' follows
+      lines.on('line', (line) => {
+        if (heardCount === this.#eachCount) return;
+        if (line.startsWith('id: ')) this.#lastId = line.slice(4);
+        if (!line.startsWith('data: ')) return;
+        this.changes.push(JSON.parse(line.slice(6)));
+        heardCount += 1;
+        if (heardCount === this.#eachCount) request.destroy();
+      });
+    });
+    request.on('error', () => undefined);
+    request.on('close', () => {
+      if (heardCount === this.#eachCount) this.#listen();
+    });
+  }
+}
+
+t.test('a session is created, voted on and closed, and stored as readable keys', async (t) => {
+  const cluster = await startCluster(t);
+  const url = await startVoting(t, cluster.endpoints);
+  const fruit = { title: 'Meilleur fruit', options: ['Pomme', 'Orange', 'Fraise'] };
+  const created = await ask(`${url}/sessions`, 'POST', fruit);
+  t.equal(created.status, 201);
+  const { session_id: id, info, options } = created.answer;
+  t.match(info, { active: true, description: '', title: 'Meilleur fruit' });
+  t.strictSame(options, fruit.options);
+  const place = `${url}/sessions/${id}`;
+
+  const { kvs } = await cluster.client().range('/', { prefix: true });
+  const shown = kvs.map(({ key, value }) => `${String(key).replace(id ?? '', 'ID')} ${value}`);
+  t.match(
+    shown[0],
+    /^\/votes\/sessions\/ID\/info \{"title": "Meilleur fruit", "description": "", /,
+  );
+  t.strictSame(shown.slice(1), [
+    '/votes/sessions/ID/options/1 {"text": "Pomme", "id": "1"}',
+    '/votes/sessions/ID/options/2 {"text": "Orange", "id": "2"}',
+    '/votes/sessions/ID/options/3 {"text": "Fraise", "id": "3"}',
+    '/votes/sessions/ID/results/1 0',
+    '/votes/sessions/ID/results/2 0',
+    '/votes/sessions/ID/results/3 0',
+  ]);
+
+  const vote = (body: unknown) => ask(`${place}/votes`, 'POST', body);
+  t.strictSame((await vote({ option: 2, voter: 'ann' })).answer, { option: '2', votes: 1 });
+  t.strictSame((await vote({ option: '2', voter: 'ann' })).answer, { option: '2', votes: 1 });
+  t.match(await vote({ option: 1, voter: 'ann' }), {
+    status: 409,
+    answer: { error: 'ann has already voted for option 2' },
+  });
+  t.match(await vote({ option: 4, voter: 'bob' }), { status: 400 });
+  t.match(await vote({ option: 1 }), { status: 400 });
+  t.match(await vote('{'), { status: 400 });
+  t.match(await vote('x'.repeat(70_000)), { status: 413 });
+  t.match(await ask(`${url}/sessions/none/votes`, 'POST', { option: 1, voter: 'b' }), {
+    status: 404,
+  });
+  t.match(await ask(`${url}/sessions`, 'POST', { title: '', options: [] }), { status: 400 });
+  t.match(await ask(`${url}/sessions`, 'DELETE'), { status: 405 });
+  t.strictSame((await ask(`${place}/results`)).answer, { 1: 0, 2: 1, 3: 0 });
+
+  t.match((await ask(`${place}/close`, 'POST')).answer, { info: { active: false } });
+  t.match(await vote({ option: 1, voter: 'cat' }), { status: 409 });
+  t.match((await ask(`${url}/sessions`)).answer, { sessions: [{ id, active: false }] });
+});
+
+t.test('a hundred voters are counted exactly while the leader is killed', async (t) => {
+  const cluster = await startCluster(t);
+  const { nodeId: leader } = await cluster.leader();
+  const url = await startVoting(t, cluster.endpoints);
+  const colours = { title: 'Colour', options: ['red', 'blue'] };
+  const { session_id: id } = (await ask(`${url}/sessions`, 'POST', colours)).answer;
+  const place = `${url}/sessions/${id}`;
+  const follower = new Follower(`${place}/results/stream`, 3);
+  await follower.until({ 1: 0, 2: 0 });
+
+  let countedCount = 0;
+  let killed: Promise<void> | undefined;
+  const vote = async (voter: number): Promise<void> => {
+    const body = { option: (voter % 2) + 1, voter: `voter ${voter}` };
+    await until(async () => (await ask(`${place}/votes`, 'POST', body)).status === 200);
+    countedCount += 1;
+    if (countedCount === 20) killed = cluster.kill(leader);
+  };
+  // Ten at a time, so that some votes are in flight when the leader dies.
+  const voters = [...Array(100).keys()];
+  const lanes = Array.from({ length: 10 }, async () => {
+    for (let voter = voters.pop(); voter !== undefined; voter = voters.pop()) await vote(voter);
+  });
+  await Promise.all(lanes);
+  await killed;
+  t.strictSame((await ask(`${place}/results`)).answer, { 1: 50, 2: 50 });
+
+  await follower.until({ 1: 50, 2: 50 });
+  const survivors = [0, 1, 2].filter((node) => node !== leader);
+  for (const option of ['1', '2']) {
+    const history = cluster.client(survivors).history(`/votes/sessions/${id}/results/${option}`);
+    const numbers: number[] = [];
+    for await (const { kv } of history) numbers.push(Number(kv?.value));
+    const told = follower.changes.flatMap((change) => change[option] ?? []);
+    t.strictSame(told, numbers, 'each count was delivered once, across all reconnects');
+  }
+});
+
+t.test('the page creates a poll and shows the votes of other users', needsBrowser(), async (t) => {
+  const cluster = await startCluster(t, { size: 1 });
+  const url = await startVoting(t, cluster.endpoints);
+  const browser = await openBrowser(t);
+  const maker = await (await browser.newContext()).newPage();
+  const errors: string[] = [];
+  maker.on('pageerror', ({ message }) => errors.push(message));
+  await maker.goto(url);
+  // Use only the keyboard.
+  await maker.getByLabel('Question').focus();
+  await maker.keyboard.type('<img src=x onerror=alert(1)>');
+  for (const answer of ['Tea', 'Coffee']) {
+    await maker.keyboard.press('Tab');
+    await maker.keyboard.type(answer);
+  }
+  await maker.keyboard.press('Enter');
+  await maker.getByRole('heading', { name: '<img src=x onerror=alert(1)>' }).waitFor();
+
+  const phone = await browser.newContext({ viewport: { width: 390, height: 800 } });
+  const voter = await phone.newPage();
+  await voter.goto(url);
+  await voter.getByRole('link', { name: '<img' }).click();
+  await voter.getByRole('button', { name: 'Coffee' }).click();
+  await maker.getByRole('button', { name: 'Coffee 1' }).waitFor();
+  await maker.getByRole('button', { name: 'Tea' }).click();
+  await voter.getByText('2 votes').waitFor();
+  await voter.getByRole('button', { name: 'Tea' }).click();
+  await voter.getByText('has already voted for option 2').waitFor();
+  const width = await voter.evaluate('document.documentElement.scrollWidth');
+  t.equal(width, 390, 'no horizontal overflow on a phone');
+
+  await maker.getByRole('button', { name: 'Close the vote' }).click();
+  await voter.getByText('This vote is closed.').waitFor();
+  t.ok(await voter.getByRole('button', { name: 'Tea' }).isDisabled());
+  t.strictSame(errors, []);
+});

@@ -1,0 +1,64 @@
+/** Upgrades from the chart and the image of release 0.3, which its own Makefile builds. */
+
+import { join, resolve } from 'node:path';
+import {
+  exec,
+  expectMembers,
+  follow,
+  startWriter,
+  THREE,
+  UPGRADE,
+} from '../../support/helm/release.ts';
+import { REPOSITORY, runSteps } from '../../support/helm/stage.ts';
+import { buildImage, importLayout } from '../../support/kube-node/images.ts';
+import { run } from '../../support/kube-node/processes.ts';
+import { RELEASES } from '../../support/released/releases.ts';
+import { skipFile } from '../../support/requirements.ts';
+import { needsHistory, ROOT } from '../../support/upgrade/releases.ts';
+
+const OLD_SETTINGS = `kubectl get configmap kvorum -o jsonpath='{.data}'`;
+const VERSION = 'kubectl exec kvorum-0 -- kvorum version';
+
+async function buildOldImage(directory: string): Promise<void> {
+  const old = join(directory, 'old');
+  const archive = `git -C '${ROOT}' archive --prefix=old/ ${RELEASES['0.3'].commit}`;
+  await run(`${archive} | tar -x -C '${directory}'; make -C '${old}'`);
+  await buildImage(join(old, 'image'), join(old, 'target/kvorum'), old);
+}
+
+skipFile(needsHistory());
+
+await runSteps(
+  {
+    'release 0.3 installs': async (t) => {
+      await importLayout(resolve('old/image'), `${REPOSITORY}:0.3.0`);
+      await run('helm install kvorum old/packaging/helm/kvorum --values values.yaml --wait');
+      await startWriter();
+      await expectMembers(t, THREE);
+      t.match(await run(VERSION), '0.3.0');
+    },
+
+    'the upgrade keeps the settings of the old pods until they are gone': async (t) => {
+      const settings = await run(OLD_SETTINGS);
+      await follow('Upgrade');
+      await expectMembers(t, THREE);
+      t.notMatch(await run(VERSION), '0.3.0');
+      t.equal(await run(OLD_SETTINGS), settings);
+      await run(`${UPGRADE} --wait`);
+      t.match(await run('kubectl get configmap kvorum -o yaml'), 'kvorum/copy');
+    },
+
+    'a rollback returns to 0.3 after the downgrade is enabled': async (t) => {
+      await exec(0, 'downgrade enable 0.3');
+      await run('helm rollback kvorum 1 --wait --timeout=10m');
+      await expectMembers(t, THREE);
+      t.match(await run(VERSION), '0.3.0');
+    },
+
+    "today's chart runs with the values and the image of 0.3": async (t) => {
+      await run(`${UPGRADE} --set image.tag=0.3.0 --wait --timeout=10m`);
+      await expectMembers(t, THREE);
+    },
+  },
+  buildOldImage,
+);

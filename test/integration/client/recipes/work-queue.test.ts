@@ -1,0 +1,165 @@
+/** The work queue through crashed workers, leader kills, partitions and compaction. */
+
+import t from 'tap';
+import { z } from 'zod';
+import { ErrorCode } from '../../../../src/client/library.ts';
+import { connectPartitionable, warningsOf } from '../../../support/client/library-cluster.ts';
+import { aborted } from '../../../support/client/recipes/embedded.ts';
+import { clusterFor } from '../../../support/test-cluster.ts';
+import { until } from '../../../support/wait.ts';
+
+t.setTimeout(300_000);
+const cluster = await clusterFor(t, 3);
+const { client } = cluster;
+const PATIENT = { ttlSeconds: 600 };
+
+t.test('jobs come by priority and in order, and a returned job keeps its place', async (t) => {
+  const queue = client.workQueue<string>('order', PATIENT);
+  await queue.add('last', { priority: 1 });
+  const id = await queue.add('first');
+  await queue.add('second');
+  {
+    await using job = await queue.take();
+    t.match(job, { id, value: 'first', attempt: 1 });
+    t.strictSame(await queue.counts(), { waiting: 2, active: 1, dead: 0 });
+  }
+  const jobs = [await queue.take(), await queue.take(), await queue.take()];
+  t.strictSame(
+    jobs.map(({ value, attempt }) => `${value} ${attempt}`),
+    ['first 2', 'second 1', 'last 1'],
+  );
+  t.equal(await queue.tryTake(), undefined);
+  for (const job of jobs) await job.ack();
+  t.equal((await client.range('order/', { prefix: true })).count, 0);
+});
+
+t.test("a partitioned worker's job is redelivered, and only one delivery is acked", async (t) => {
+  const link = connectPartitionable(t, cluster);
+  const queue = client.workQueue<string>('fenced', PATIENT);
+  await queue.add('job');
+  const stale = await link.client.workQueue('fenced', { ttlSeconds: 3 }).take();
+  link.partition();
+  const fresh = await queue.take();
+  t.ok(fresh.attempt > stale.attempt && fresh.token > stale.token);
+  await aborted(stale.lost);
+  link.heal();
+  const operations = (value: string) => [{ put: 'fenced-result', value }];
+  await t.rejects(stale.ack({ operations: operations('stale') }), { code: ErrorCode.NotHeld });
+  await stale.nack();
+  await fresh.ack({ operations: operations('fresh') });
+  t.match(await client.text().entry('fenced-result'), { value: 'fresh', version: 1 });
+});
+
+t.test('the cluster rejects an ack whose claim has ended unnoticed', async (t) => {
+  const queue = client.workQueue<string>('revoked', PATIENT);
+  await queue.add('job');
+  const job = await queue.take();
+  await client.revokeLease((await client.get(job.key))!.lease);
+  await t.rejects(job.ack(), { code: ErrorCode.NotHeld, message: /job .*: its claim was lost/ });
+  t.match(await queue.counts(), { waiting: 1 });
+});
+
+t.test('failing, invalid and crashing jobs become dead letters', async (t) => {
+  const queue = client.workQueue('dead', { ...PATIENT, schema: z.string(), attemptsMax: 2 });
+  await client.workQueue('dead').add(7);
+  await queue.add('fails');
+  const stopping = new AbortController();
+  const failures: number[] = [];
+  const warnings = await warningsOf(() =>
+    queue.work(() => Promise.reject(new Error('no')), {
+      retryDelaySeconds: 1,
+      signal: stopping.signal,
+      onError: (_error, { attempt }) => failures.push(attempt) === 2 && stopping.abort(),
+    }),
+  );
+  t.strictSame(failures, [1, 2]);
+  t.match(warnings, [/becomes a dead letter/]);
+
+  await queue.add('crashes');
+  for (const _attempt of [1, 2]) {
+    await client.revokeLease((await client.get((await queue.take()).key))!.lease);
+  }
+  t.equal(await queue.tryTake(), undefined);
+  const { entries } = await queue.deadLetters.list();
+  t.strictSame(
+    entries.map(({ value }) => value),
+    [7, 'fails', 'crashes'],
+  );
+  t.strictSame(await queue.counts(), { waiting: 0, active: 0, dead: 3 });
+});
+
+t.test('a delayed job is skipped until its delay ends', async (t) => {
+  const queue = client.workQueue<string>('delayed', PATIENT);
+  await queue.add('job');
+  const job = await queue.take();
+  await job.nack({ delaySeconds: 600 });
+  const message = `kvorum: cannot acknowledge job ${job.id}: nack has already given it up`;
+  await t.rejects(job.ack(), { code: ErrorCode.NotHeld, message });
+  t.equal(await queue.tryTake(), undefined);
+  const taking = queue.take();
+  await client.revokeLease((await client.range('delayed/delays/', { prefix: true })).kvs[0]!.lease);
+  await (await taking).ack();
+});
+
+t.test('a waiting worker finds a job whose event was compacted', async (t) => {
+  const link = connectPartitionable(t, cluster);
+  const queue = link.client.workQueue<string>('compacted', PATIENT);
+  const taking = queue.take();
+  for (let read = 0; read < 5; read += 1) await queue.counts(); // lets `take` reach its watch
+  link.partition();
+  await client.workQueue('compacted').add('job');
+  await client.put('filler', '');
+  await client.compact((await client.put('filler', '')).revision);
+  link.heal();
+  t.equal((await taking).value, 'job');
+});
+
+t.test('each job is acknowledged once while leaders and workers die', async (t) => {
+  const stopping = new AbortController();
+  const results = client.json<number>('results/');
+  await using done = await results.view();
+  const options = { ttlSeconds: 3, attemptsMax: Number.POSITIVE_INFINITY };
+  const queue = client.workQueue<number>('chaos', options);
+  let [runningCount, runningMax] = [0, 0];
+  const workers = [0, 1].map((worker) =>
+    cluster
+      .connect()
+      .workQueue<number>('chaos', options)
+      .work(
+        async ({ value, ack }) => {
+          if (worker === 0) runningMax = Math.max(runningMax, ++runningCount);
+          await ack({ operations: [{ put: `results/${value}`, value: '1' }] }).finally(() => {
+            if (worker === 0) runningCount -= 1;
+          });
+        },
+        { concurrency: 3, signal: stopping.signal, retryDelaySeconds: 0, onError: () => {} },
+      ),
+  );
+  const doomed = cluster.connect();
+  const crashing = doomed.workQueue('chaos', options).take();
+  let addedCount = 0;
+  let isAdding = true;
+  const adding = (async () => {
+    while (isAdding) {
+      await queue.add(addedCount++);
+      if (addedCount % 10 === 0) await client.compact((await client.put('tick', '')).revision);
+    }
+  })();
+  await crashing;
+  await doomed.close();
+  for (let round = 0; round < 2; round += 1) {
+    const killed = await cluster.killLeader();
+    await new Promise((resolve) => done.onChange(resolve));
+    await cluster.restart(killed);
+  }
+  isAdding = false;
+  await adding;
+  await until(() => done.size >= addedCount);
+  stopping.abort();
+  await Promise.all(workers);
+  const { entries } = await results.list();
+  t.strictSame(new Set(entries.map(({ version }) => version)), new Set([1]));
+  t.equal((await client.range('chaos/', { prefix: true })).count, 0);
+  t.ok(runningMax <= 3, 'a worker keeps to its concurrency');
+  t.comment(`${addedCount} jobs`);
+});

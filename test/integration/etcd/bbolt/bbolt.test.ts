@@ -1,0 +1,203 @@
+/** bbolt databases round-trip through the writer and reader, and corrupt ones are rejected. */
+
+import t from 'tap';
+import { ErrorCode, KvorumError } from '../../../../include/rpc.ts';
+import {
+  encodeMeta,
+  PageKind,
+  writePageHeader,
+  writeU64,
+} from '../../../../src/etcd/bbolt/page.ts';
+import { BoltReader } from '../../../../src/etcd/bbolt/reader.ts';
+import { type Buckets, databaseOf, sourceOf } from '../../../support/etcd/memory-source.ts';
+
+const PAGE = 4_096;
+
+function pairs(count: number, valueBytes: number): [Buffer, Buffer][] {
+  return Array.from({ length: count }, (_, slot) => [
+    Buffer.from(`key ${String(slot).padStart(8, '0')}`),
+    Buffer.alloc(valueBytes, slot % 251),
+  ]);
+}
+
+function read(bytes: Buffer): Buckets {
+  const database = new BoltReader(sourceOf(bytes));
+  return Object.fromEntries(
+    database.names.map((name) => [
+      name,
+      [...database.leaves(name)].flatMap((leaf) =>
+        Array.from({ length: leaf.count }, (_, slot): [Buffer, Buffer] => [
+          leaf.key(slot),
+          leaf.value(slot),
+        ]),
+      ),
+    ]),
+  );
+}
+
+const CONTENTS: readonly (readonly [string, Buckets])[] = [
+  ['no buckets', {}],
+  ['an empty bucket', { a: [] }],
+  ['a pair', { a: pairs(1, 3) }],
+  ['buckets out of order', { b: pairs(2, 0), a: pairs(1, 9), c: [] }],
+  ['values larger than a page', { a: pairs(5, 5_000), b: pairs(3, 200_000) }],
+  ['two levels', { a: pairs(20_000, 10) }],
+  ['three levels', { a: pairs(5_000, 70_000 / 4) }],
+];
+for (const [name, buckets] of CONTENTS) {
+  t.test(`a database with ${name} round-trips`, async (t) => {
+    const sorted = Object.fromEntries(Object.entries(buckets).sort());
+    for (const morePages of [0, 1, 70_000]) {
+      const bytes = databaseOf(buckets, morePages);
+      t.equal(bytes.length % PAGE, 0);
+      const found = read(bytes);
+      t.strictSame(Object.keys(found), Object.keys(sorted));
+      t.ok(Object.entries(sorted).every(([key, value]) => isSame(found[key]!, value)));
+      if (bytes.length > 10_000_000) break;
+    }
+  });
+}
+
+function isSame(a: Buckets[string], b: Buckets[string]): boolean {
+  return (
+    a.length === b.length &&
+    a.every(([key, value], slot) => key.equals(b[slot]![0]) && value.equals(b[slot]![1]))
+  );
+}
+
+function refusal(bytes: Buffer): string {
+  try {
+    read(bytes);
+    return 'none';
+  } catch (error) {
+    if (error instanceof KvorumError && error.code === ErrorCode.FrameMalformed) {
+      return error.message;
+    }
+    throw error;
+  }
+}
+
+t.test('a database that is truncated or has a corrupt page is rejected', async (t) => {
+  const whole = databaseOf({ a: pairs(3_000, 100) });
+  for (let length = 0; length < whole.length; length += 1_000) {
+    t.match(refusal(whole.subarray(0, length)), /^invalid etcd file: /);
+  }
+  for (const offset of [2 * PAGE, 2 * PAGE + 8, 2 * PAGE + 12, 2 * PAGE + 20, 2 * PAGE + 29]) {
+    const damaged = Buffer.from(whole);
+    damaged[offset]! ^= 0x55;
+    t.match(refusal(damaged), /^invalid etcd file: /, `byte ${offset}`);
+  }
+});
+
+t.test('one valid meta page is enough, and the newer of two is used', async (t) => {
+  const whole = databaseOf({ a: pairs(3, 1) });
+  for (const page of [0, 1]) {
+    const damaged = Buffer.from(whole);
+    damaged[page * PAGE + 20]! ^= 1;
+    t.equal(read(damaged).a?.length, 3);
+  }
+  const older = { pageBytes: PAGE, rootPage: 99, freelistPage: 98, pageCount: 100, transaction: 0 };
+  encodeMeta(0, older).copy(whole);
+  t.equal(read(whole).a?.length, 3);
+});
+
+type MakePage = (page: Buffer, id: number) => void;
+
+/** A database whose root is page 2 and whose freelist is page 3; further pages follow. */
+function withPages(root: MakePage, freelist: MakePage, ...further: readonly MakePage[]): Buffer {
+  const made = [root, freelist, ...further].map((make, slot) => {
+    const page = Buffer.alloc(PAGE);
+    make(page, 2 + slot);
+    return page;
+  });
+  const pageCount = 2 + made.length;
+  const meta = { pageBytes: PAGE, rootPage: 2, freelistPage: 3, pageCount, transaction: 1 };
+  return Buffer.concat([encodeMeta(0, meta), encodeMeta(1, meta), ...made]);
+}
+
+/** A branch over these pages. */
+function branch(...children: readonly number[]): MakePage {
+  return (page, id) => {
+    writePageHeader(page, { id, kind: PageKind.Branch, count: children.length }, 0);
+    for (const [slot, child] of children.entries()) writeU64(page, 24 + slot * 16, child);
+  };
+}
+
+function free(...ids: readonly number[]): MakePage {
+  return (page, id) => {
+    writePageHeader(page, { id, kind: PageKind.Freelist, count: ids.length }, 0);
+    for (const [slot, free] of ids.entries()) writeU64(page, 16 + slot * 8, free);
+  };
+}
+
+/** A leaf with these elements: flags, where the data is, bytes of key and value. */
+function leaf(...elements: readonly (readonly number[])[]): MakePage {
+  return (page, id) => {
+    writePageHeader(page, { id, kind: PageKind.Leaf, count: elements.length }, 0);
+    for (const [slot, fields] of elements.entries()) {
+      for (const [at, field] of fields.entries())
+        page.writeUInt32LE(field, 16 + slot * 16 + at * 4);
+    }
+  };
+}
+
+const hostile: readonly (readonly [string, Buffer, RegExp])[] = [
+  ['a page that is its own child', withPages(branch(2), free()), /page 2 is referenced twice/],
+  ['the same child twice', withPages(branch(4, 4), free(), leaf()), /page 4 is referenced twice/],
+  [
+    'a child that is free',
+    withPages(branch(4), free(4), leaf()),
+    /page 4 is referenced twice, or is both in use and free/,
+  ],
+  [
+    'a child out of range',
+    withPages(branch(2 ** 40), free()),
+    /page 1099511627776 is past the end/,
+  ],
+  [
+    'a branch without children',
+    withPages(branch(), free()),
+    /page 2 is not a valid leaf or branch page/,
+  ],
+  [
+    'a page with the wrong ID',
+    withPages(branch(4), free(), (page) => leaf()(page, 5)),
+    /wrong page ID/,
+  ],
+  ['a pair beyond its page', withPages(leaf([1, 16, 1, 5_000]), free()), /page 2 is truncated/],
+  [
+    'overlapping pairs',
+    withPages(leaf([1, 48, 1, 40], [1, 32, 2, 40]), free()),
+    /pairs overlap in page 2/,
+  ],
+  ['a bucket without a root', withPages(leaf([1, 16, 1, 4]), free()), /has no root/],
+  [
+    'a pair among the buckets',
+    withPages(leaf([0, 16, 1, 4]), free()),
+    /entry of an unexpected type/,
+  ],
+  [
+    'overflow pages past the end',
+    withPages(
+      (page, id) => writePageHeader(page, { id, kind: PageKind.Leaf, count: 0 }, 9),
+      free(),
+    ),
+    /page 2 is truncated/,
+  ],
+  ['a freelist of the wrong type', withPages(leaf(), leaf()), /page 3 is not a freelist page/],
+  [
+    'a duplicate freelist entry',
+    withPages(leaf(), free(4, 4), leaf()),
+    /page 4 is referenced twice/,
+  ],
+  [
+    'too many levels',
+    withPages(branch(4), free(), ...Array.from({ length: 60 }, (_, slot) => branch(slot + 5))),
+    /more than 40 levels/,
+  ],
+];
+for (const [name, bytes, why] of hostile) {
+  t.test(`a database with ${name} is rejected`, async (t) => {
+    t.match(refusal(bytes), why);
+  });
+}

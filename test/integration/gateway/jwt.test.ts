@@ -1,0 +1,38 @@
+/** JWT authentication on the client port. */
+
+import { generateKeyPairSync } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { Etcd3 } from 'etcd3';
+import t from 'tap';
+import { ROOT } from '../../../include/kvstore.ts';
+import { startGateways } from '../../support/conformance/servers.ts';
+import { grpcCaller } from '../../support/differential/auth/caller.ts';
+import { enableAuth, PASSWORD } from '../../support/node/admit/auth-fixture.ts';
+import { until } from '../../support/wait.ts';
+
+t.setTimeout(120_000);
+
+t.test('an etcd client whose JWT has expired logs in again', async (t) => {
+  const { privateKey } = generateKeyPairSync('ed25519');
+  const path = join(t.testdir(), 'key.pem');
+  writeFileSync(path, privateKey.export({ type: 'pkcs8', format: 'pem' }));
+  const flag = `--auth-token=jwt,priv-key=${path},sign-method=EdDSA,ttl=3s`;
+  const { cluster, clientEndpoints } = await startGateways(t, 1, [flag]);
+  await enableAuth(t, cluster.endpoints);
+  const [endpoint = ''] = clientEndpoints;
+  const auth = { username: ROOT, password: PASSWORD };
+  const client = new Etcd3({ hosts: `http://${endpoint}`, auth });
+  t.teardown(() => client.close());
+  await client.put('a').value('1');
+
+  const caller = grpcCaller(Number(endpoint.split(':')[1]));
+  t.teardown(() => caller.close());
+  const login = { name: ROOT, password: PASSWORD };
+  const token = String((await caller.ask('/v3/auth/authenticate', login, undefined)).token);
+  t.equal(token.split('.').length, 3);
+  const ask = () => caller.ask('/v3/kv/range', { key: 'YQ==' }, token);
+  const answer = await until(() => ask().then((each) => 'error' in each && each));
+  t.strictSame(answer, { error: 'etcdserver: invalid auth token', code: 16 });
+  t.equal(await client.get('a').string(), '1');
+});

@@ -1,0 +1,116 @@
+/**
+ * A bit flip in a key of a leaf or branch page can make a point read miss an existing key. A scrub
+ * detects every such flip, and a corrupt store is never mistaken for an empty or older one.
+ */
+
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import {
+  SCRUB_BEGIN,
+  type ScrubPosition,
+  type Store,
+  StoreCorruption,
+} from '../../../../include/kvstore.ts';
+import { createRandom } from '../../../../src/base/random.ts';
+import { createLmdbLocation } from '../../../../src/kvstore/lmdb/store-directory.ts';
+import { openStore } from '../../../../src/kvstore/store.ts';
+import { CONFIGURATION } from '../../../support/kvstore/entries.ts';
+import { flipAll } from '../../../support/kvstore/lmdb/bit-rot.ts';
+import { putOf, rangeOf } from '../../../support/kvstore/store-requests.ts';
+import { temporaryDirectory } from '../../../support/temporary-directory.ts';
+
+const KEY_COUNT = 400;
+
+/** The page layout, as described in lmdb/pages.ts. */
+const PAGE_BYTES = 4_096;
+const HEAD_BYTES = 24;
+const NODE_HEAD_BYTES = 8;
+const BRANCH = 1;
+const LEAF = 2;
+
+/** One in this many records of a leaf is tested. */
+const LEAF_STEP = 9;
+
+type Test = Parameters<typeof temporaryDirectory>[0];
+
+const keyOf = (count: number): string => `key-${String(count).padStart(4, '0')}`;
+
+/** Writes and closes a store with several leaf pages. Returns its directory and file. */
+async function fill(test: Test): Promise<{ directory: string; path: string }> {
+  const directory = temporaryDirectory(test);
+  const store = await openStore(createLmdbLocation(directory));
+  for (let count = 0; count < KEY_COUNT; count += 1) store.put(putOf(keyOf(count), 'value'));
+  store.setApplied({ index: 1, term: 1, configuration: CONFIGURATION });
+  await store.close();
+  return { directory, path: join(directory, 'store', 'store.lmdb') };
+}
+
+/** Returns the file positions of all branch keys and of a sample of leaf keys. */
+function keysIn(file: Buffer): { at: number; sizeBytes: number }[] {
+  const keys: { at: number; sizeBytes: number }[] = [];
+  for (let page = 2 * PAGE_BYTES; page < file.length; page += PAGE_BYTES) {
+    const kind = file[page + 18];
+    if (kind !== BRANCH && kind !== LEAF) continue;
+    const start = page + HEAD_BYTES;
+    const slotsBytes = file.readUInt16LE(start - 4);
+    for (let slot = 0; slot < slotsBytes; slot += kind === BRANCH ? 2 : 2 * LEAF_STEP) {
+      const node = start + file.readUInt16LE(start + slot);
+      keys.push({ at: node + NODE_HEAD_BYTES, sizeBytes: file.readUInt16LE(node + 6) });
+    }
+  }
+  return keys.filter(({ sizeBytes }) => sizeBytes > 0);
+}
+
+function isMissing(store: Store, key: string): boolean {
+  const found = store.range(rangeOf(key));
+  return typeof found !== 'number' && found.count === 0;
+}
+
+/** Returns whether a full scrub finds corruption. */
+function isDamaged(store: Store): boolean {
+  try {
+    let place: ScrubPosition | undefined = SCRUB_BEGIN;
+    while (place !== undefined) place = store.scrub(place).next;
+    return false;
+  } catch (cause) {
+    if (cause instanceof StoreCorruption) return true;
+    throw cause;
+  }
+}
+
+t.test('a scrub detects every bit flip in a key that makes a read miss', async (t) => {
+  const { directory, path } = await fill(t);
+  const sound = readFileSync(path);
+  const random = createRandom(5);
+  let missedCount = 0;
+  for (const { at, sizeBytes } of keysIn(sound)) {
+    const rotten = Buffer.from(sound);
+    const offset = at + random.below(sizeBytes);
+    rotten[offset]! ^= 1 << random.below(8);
+    writeFileSync(path, rotten);
+    const store = await openStore(createLmdbLocation(directory)).catch(() => undefined);
+    if (store === undefined) continue;
+    const missing = Array.from({ length: KEY_COUNT }, (_, count) => keyOf(count)).filter((key) =>
+      isMissing(store, key),
+    );
+    if (missing.length > 0) missedCount += 1;
+    if (missing.length > 0 && !isDamaged(store)) t.fail(`${missing} for the byte at ${offset}`);
+    if (missing.length === KEY_COUNT)
+      t.fail(`mistaken for an empty store after flipping the byte at ${offset}`);
+    await store.close();
+  }
+  t.ok(missedCount > 0, 'some flips make a read miss');
+});
+
+t.test('a bit flip in a tree name or a Meta key fails the open', async (t) => {
+  for (const name of ['format\0', 'sessions\0', 'keys\0', 'state', 'version']) {
+    const { directory, path } = await fill(t);
+    const store = await openStore(createLmdbLocation(directory));
+    store.raiseClusterVersion(2);
+    store.setApplied({ index: 2, term: 1, configuration: CONFIGURATION });
+    await store.close();
+    t.ok(flipAll(path, Buffer.from(name), 1) > 0, name);
+    await t.rejects(openStore(createLmdbLocation(directory)), { message: /is corrupt/ }, name);
+  }
+});

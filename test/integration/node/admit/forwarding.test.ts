@@ -1,0 +1,155 @@
+/** A follower forwards requests to the leader, and serves the writes that it has acknowledged. */
+
+import { Duplex } from 'node:stream';
+import t, { type Test } from 'tap';
+import type { Client, ClientOptions } from '../../../../include/client.ts';
+import { NO_LOG } from '../../../../include/log.ts';
+import { ErrorCode, FrameType } from '../../../../include/rpc.ts';
+import { createSystemClock } from '../../../../src/base/clock.ts';
+import { createRandom } from '../../../../src/base/random.ts';
+import { connect } from '../../../../src/client/connect.ts';
+import { MemberClient } from '../../../../src/client/routing/member-client.ts';
+import { type OpenStream, openTcp } from '../../../../src/rpc/connections/dial.ts';
+import { createMemoryPair } from '../../../../src/rpc/connections/memory-pair.ts';
+import {
+  addUser,
+  enableAuth,
+  GATEWAY_SECRET,
+  PASSWORD,
+} from '../../../support/node/admit/auth-fixture.ts';
+import { GrowingCluster } from '../../../support/node/growing-cluster.ts';
+
+/** Starts three voters. Elections are slow, so that node 0 leads until a test changes that. */
+async function start(t: Test): Promise<GrowingCluster> {
+  const cluster = await GrowingCluster.start(t, { electionMs: 5_000 });
+  const client = cluster.client([0]);
+  await cluster.addVoter(client);
+  await cluster.addVoter(client);
+  return cluster;
+}
+
+function clientWith(t: Test, options: ClientOptions, openStream: OpenStream): Client {
+  const client = connect({ requestTimeoutMs: 30_000, ...options }, { openStream });
+  t.teardown(() => client.close());
+  return client;
+}
+
+/** Returns a client that can reach only one node, as the gateway relays it. */
+function relayedTo(
+  t: Test,
+  cluster: GrowingCluster,
+  id: number,
+  options: Partial<ClientOptions> = {},
+  certificateUser = '',
+): Client {
+  return clientWith(t, { endpoints: ['relay:1'], ...options }, (address) => {
+    if (address !== 'relay') t.fail(`the client was redirected to ${address}`);
+    const [near, far] = createMemoryPair();
+    cluster.nodes.get(id)!.adoptLocal(far, { remote: '192.0.2.1:1', user: certificateUser });
+    return near;
+  });
+}
+
+function unreachable(): Duplex {
+  const stream = new Duplex({ read: () => undefined, write: (_chunk, _encoding, done) => done() });
+  setImmediate(() => stream.destroy(new Error('no route')));
+  return stream;
+}
+
+t.setTimeout(300_000);
+
+t.test('a follower serves every write that it has acknowledged', async (t) => {
+  const cluster = await start(t);
+  const client = relayedTo(t, cluster, 1);
+  const missed: number[] = [];
+  for (let round = 0; round < 50; round += 1) {
+    const { revision } = await client.put('a', `${round}`);
+    const read = await client.get('a', { serializable: true });
+    const { id } = await client.grantLease(60);
+    const isListed = (await client.leases()).ids.includes(id);
+    if (read?.modRevision !== revision || !isListed) missed.push(round);
+  }
+  t.strictSame(missed, []);
+  const { id } = await client.grantLease(60);
+  t.equal((await client.keepAliveLease(id)).ttlSeconds, 60);
+  await t.rejects(client.put('a', '', { lease: 7n }), { code: ErrorCode.LeaseNotFound });
+
+  const puts = Array.from({ length: 300 }, (_, slot) => client.put(`many/${slot}`, ''));
+  await client.moveLeader(2);
+  await Promise.all(puts);
+  const { kvs } = await client.range('many/', { prefix: true, serializable: true });
+  t.equal(kvs.filter(({ version }) => version === 1).length, 300, 'once each, across a transfer');
+
+  const { members } = await relayedTo(t, cluster, 2).removeMember(2);
+  t.equal(members.length, 2, 'a leader confirms its own removal');
+});
+
+t.test('a forwarded write has the permissions of its client', async (t) => {
+  const cluster = await start(t);
+  const anonymous = relayedTo(t, cluster, 1);
+  await anonymous.put('a', 'before');
+  const root = await enableAuth(t, [`127.0.0.1:${cluster.ports.get(0)}`]);
+  await addUser(root, 'ann', 'a');
+  const login = { user: 'ann', password: PASSWORD };
+  await cluster.client([1], login).get('a');
+
+  await t.rejects(anonymous.put('a', ''), { code: ErrorCode.UserEmpty });
+  const { token } = await relayedTo(t, cluster, 1).logIn('ann', PASSWORD);
+  const clients = [
+    relayedTo(t, cluster, 1, login),
+    relayedTo(t, cluster, 1, { token }),
+    relayedTo(t, cluster, 1, {}, 'ann'),
+  ];
+  for (const client of clients) {
+    await client.put('a', 'after');
+    await t.rejects(client.put('b', ''), { code: ErrorCode.PermissionDenied });
+  }
+});
+
+t.test('a session keeps its owner whether or not its writes are forwarded', async (t) => {
+  const cluster = await start(t);
+  const endpoint = `127.0.0.1:${cluster.ports.get(0)}`;
+  const root = await enableAuth(t, [endpoint]);
+  await addUser(root, 'ann', 'a');
+  const login = { user: 'ann', password: PASSWORD };
+  const [first, second] = [relayedTo(t, cluster, 0, login), relayedTo(t, cluster, 1, login)];
+  await first.put('a', 'at the leader');
+  await second.put('a', 'forwarded');
+
+  const gateway = new MemberClient({
+    endpoint,
+    secret: GATEWAY_SECRET,
+    clock: createSystemClock(),
+    random: createRandom(1),
+    log: NO_LOG,
+  });
+  t.teardown(() => gateway.close());
+  const open = { type: FrameType.SessionOpen, body: { ttlSeconds: 600 } } as const;
+  const { session } = await gateway.requestLocal(open, 30_000);
+  await t.rejects(second.endSession(session), { code: ErrorCode.PermissionDenied });
+
+  await root.moveLeader(1);
+  await t.resolves(first.put('a', 'forwarded'), 'a session that was opened at the leader');
+  await t.resolves(second.put('a', 'at the leader'), 'one that was opened through a follower');
+});
+
+t.test('a client that cannot reach the leader writes through a follower', async (t) => {
+  const cluster = await start(t);
+  let isBlocked = true;
+  let toLeader: Duplex | undefined;
+  const endpoints = [`127.0.0.1:${cluster.ports.get(1)}`];
+  const client = clientWith(t, { endpoints }, (address, port) => {
+    if (port !== cluster.ports.get(0)) return openTcp(address, port);
+    toLeader = isBlocked ? undefined : openTcp(address, port);
+    return toLeader ?? unreachable();
+  });
+  t.match(await client.put('a', '1'), { nodeId: 0 });
+
+  isBlocked = false;
+  // The leader's connection receives this many bytes only once it carries the writes.
+  const value = 'x'.repeat(1_000);
+  while (((toLeader as { bytesRead?: number } | undefined)?.bytesRead ?? 0) < value.length) {
+    await client.put('a', value, { prevKv: true });
+  }
+  t.pass('it returns to the leader once it can');
+});

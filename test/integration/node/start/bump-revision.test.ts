@@ -1,0 +1,117 @@
+/** `--force-new-cluster --bump-revision`: once, across crashes, and for members that join later. */
+
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import t, { type Test } from 'tap';
+import { DELETE_AT_ONCE_KEYS_MAX } from '../../../../include/kvstore.ts';
+import { type Log, NO_LOG } from '../../../../include/log.ts';
+import { ErrorCode } from '../../../../include/rpc.ts';
+import { readServerSettings } from '../../../../src/commands/server/flags.ts';
+import { readForceNewCluster } from '../../../../src/commands/server/serve-config.ts';
+import { createLmdbLocation } from '../../../../src/kvstore/lmdb/store-directory.ts';
+import { openStore, type Store } from '../../../../src/kvstore/store.ts';
+import { type NodeOptions, startNode } from '../../../../src/node/node.ts';
+import { GrowingCluster } from '../../../support/node/growing-cluster.ts';
+import { until } from '../../../support/wait.ts';
+
+const BUMP = 1_000_000;
+const BUMPING = { forcesNewCluster: true, bumpRevision: BUMP };
+
+/** Stops a cluster of two. Node 0 keeps its log, none of which its store has applied. */
+async function lose(t: Test, deletedCount = 0) {
+  const cluster = await GrowingCluster.start(t);
+  const client = cluster.client([0]);
+  await cluster.add(client, true);
+  await Promise.all(Array.from({ length: deletedCount }, (_, n) => client.put(`d/${n}`, '')));
+  await client.delete('d/', { prefix: true });
+  const { revision } = await client.put('d/0', 'kept');
+  await client.close();
+  await Promise.all([cluster.stopNode(1), cluster.stopNode(0)]);
+  await emptyStore(cluster);
+  return { cluster, revision };
+}
+
+async function emptyStore(cluster: GrowingCluster): Promise<void> {
+  await rm(join(cluster.directoryOf(0), 'store'), { recursive: true });
+}
+
+/** Restarts node 0; returns its revision and its warnings. */
+async function restart(cluster: GrowingCluster, options: Partial<NodeOptions>) {
+  const warnings: string[] = [];
+  const log: Log = { ...NO_LOG, warn: (event) => void warnings.push(event) };
+  await cluster.stopNode(0);
+  await cluster.startNode(0, { ...options, log });
+  const client = cluster.client([0]);
+  const { revision } = await client.range('d/0');
+  await client.close();
+  return { revision, warnings: warnings.filter((event) => event.includes('revision')) };
+}
+
+t.test('the bump follows the whole log, happens once, and reaches new members', async (t) => {
+  const { cluster, revision } = await lose(t, DELETE_AT_ONCE_KEYS_MAX + 1);
+  const bumped = revision + BUMP;
+  t.strictSame(await restart(cluster, BUMPING), {
+    revision: bumped,
+    warnings: ['new cluster forced, revision bumped'],
+  });
+  t.strictSame(await restart(cluster, BUMPING), {
+    revision: bumped,
+    warnings: ['revision not bumped again'],
+  });
+  const client = cluster.client([0]);
+  await t.rejects(client.range('d/0', { revision }), { code: ErrorCode.Compacted });
+  t.equal((await client.range('d/', { prefix: true })).kvs.length, 1);
+
+  const id = await cluster.add(client, true);
+  t.equal((await client.put('after', '')).revision, bumped + 1);
+  const [own, joined] = [0, id].map((each) => cluster.nodes.get(each)!.member);
+  const { index } = own!.store.applied();
+  await until(() => !joined!.isInstalling && joined!.store.applied().index >= index);
+  t.equal(joined!.store.revision(), bumped + 1);
+  t.equal(joined!.store.hash(), own!.store.hash());
+});
+
+t.test('forcing without a bump warns, and the bump can follow', async (t) => {
+  const { cluster, revision } = await lose(t);
+  t.strictSame(await restart(cluster, { forcesNewCluster: true }), {
+    revision,
+    warnings: ['new cluster forced, revisions may be reused'],
+  });
+  t.equal((await restart(cluster, BUMPING)).revision, revision + BUMP);
+});
+
+t.test('a crash before the flush repeats the bump; one after it needs no flags', async (t) => {
+  const { cluster, revision } = await lose(t);
+  const options = { ...cluster.optionsOf(0), ...BUMPING };
+  const crash = (): never => {
+    throw new Error('crash');
+  };
+  const startCrashing = async (replace: (store: Store) => Partial<Store>): Promise<void> => {
+    const openCrashing = async (path: string): Promise<Store> => {
+      const store = await openStore(createLmdbLocation(path));
+      return { ...store, ...replace(store) };
+    };
+    await t.rejects(startNode(options, { openStore: openCrashing }), { message: 'crash' });
+  };
+  await startCrashing(() => ({ bumpRevision: crash }));
+  // The failed start flushed on its way out, which a crash does not.
+  await emptyStore(cluster);
+  await startCrashing((store) => ({ flush: () => store.flush().then(crash) }));
+  t.equal((await restart(cluster, {})).revision, revision + BUMP);
+  const { wal } = cluster.nodes.get(0)!.member.options;
+  t.ok(wal.baseIndex > 0, 'the log cannot be replayed across the bump');
+});
+
+t.test('the flags are accepted only together', async (t) => {
+  const read = (flags: Record<string, string>) =>
+    readForceNewCluster(readServerSettings(flags, {}));
+  const all = { 'force-new-cluster': 'true', 'bump-revision': '5', 'mark-compacted': 'true' };
+  t.strictSame(read(all), { bumpRevision: 5 });
+  t.strictSame(read({}), undefined);
+  t.throws(() => read({ ...all, 'force-new-cluster': 'false' }), /require --force-new-cluster/);
+  t.throws(() => read({ ...all, 'mark-compacted': 'false' }), /is required with/);
+  t.throws(() => read({ ...all, 'bump-revision': '0' }), /with --bump-revision only/);
+  for (const text of ['-1', '1.5', 'x', '9'.repeat(16)]) {
+    t.throws(() => read({ ...all, 'bump-revision': text }), /expected a whole number from 0 to/);
+  }
+});

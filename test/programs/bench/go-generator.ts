@@ -1,0 +1,95 @@
+/** Builds and runs go-client/main.go, which needs Debian's golang-go and golang-etcd-server-dev. */
+
+import { execFile } from 'node:child_process';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { KUBERNETES_LEASES_PREFIX } from '../../../include/fairness.ts';
+import { type Bench, progress } from './bench.ts';
+import type { Cluster } from './cluster.ts';
+import { gatewayServes } from './gateways.ts';
+
+const run = promisify(execFile);
+
+/** Where Debian installs the sources of Go libraries. */
+const GOPATH = process.env.GOPATH ?? '/usr/share/gocode';
+
+/** The store is filled for this many warm-ups. */
+const FILL_WARMUPS = 10;
+
+/** Clients that repeat one operation. main.go lists the operations. */
+export type GoLoad = {
+  readonly op: string;
+  readonly clientCount: number;
+  readonly prefix?: string;
+  readonly keyCount?: number;
+  readonly valueBytes?: number;
+  readonly pauseMs?: number;
+  /** Milliseconds before its first request. */
+  readonly delayMs?: number;
+  /** Ends the load after this many operations, if the window lasts that long. */
+  readonly operationCount?: number;
+};
+
+/** Loads that share connections. */
+export type GoJob = {
+  readonly connectionCount: number;
+  readonly loads: readonly GoLoad[];
+  readonly niceness?: number;
+};
+
+type Figure = 'count' | 'failedCount' | 'perSecond' | 'p50Ms' | 'p99Ms' | 'stalePercent';
+
+/** Runs a job for a number of milliseconds, and returns the figures of each load. */
+export type RunGo = (cluster: Cluster, job: GoJob, ms: number) => Promise<Record<Figure, number>[]>;
+
+/** The objects of a list. */
+export const LIST = { prefix: 'list/', keyCount: 5_000, valueBytes: 2_048 } as const;
+
+/** A client that writes, reads and renews a lease, each every 20 ms. */
+export const QUIET: readonly GoLoad[] = ['put', 'get', 'keep-alive'].map((op) => {
+  return { op, clientCount: 1, prefix: KUBERNETES_LEASES_PREFIX, keyCount: 1, pauseMs: 20 };
+});
+
+/** Builds a program that uses etcd's Go client. */
+export async function buildGo(source: string, program: string): Promise<void> {
+  const env = { ...process.env, GO111MODULE: 'off', GOPATH };
+  await run('go', ['build', '-o', program, source], { env });
+}
+
+/** Returns undefined if Go or etcd's client is missing. */
+export async function buildGenerator({ options, directory }: Bench): Promise<RunGo | undefined> {
+  const program = join(directory, 'go-client');
+  const source = join(import.meta.dirname, 'go-client', 'main.go');
+  try {
+    await buildGo(source, program);
+  } catch (error) {
+    progress(`skipping the Go client; install golang-go and golang-etcd-server-dev: ${error}`);
+    return undefined;
+  }
+  const { keyCount, valueBytes } = options;
+  return async ({ etcdPorts }, { connectionCount, loads: given, niceness = 0 }, windowMs) => {
+    const endpoints = etcdPorts.map((port) => `127.0.0.1:${port}`);
+    const loads = given.map((load) => ({ prefix: 'go/', keyCount, valueBytes, ...load }));
+    const job = JSON.stringify({ endpoints, connectionCount, windowMs, loads });
+    const limits = { timeout: windowMs + 60_000, maxBuffer: 2 ** 28 };
+    return JSON.parse((await run('nice', [`-n${niceness}`, program, job], limits)).stdout);
+  };
+}
+
+/** Like `runGo`, but throws if a request fails. */
+export async function runFlawless(runGo: RunGo, cluster: Cluster, job: GoJob, ms: number) {
+  const results = await runGo(cluster, job, ms);
+  if (results.every(({ failedCount }) => failedCount === 0)) return results;
+  throw new Error(`requests to ${cluster.system.name} failed`);
+}
+
+/** Fills a new cluster, and warms its members up. */
+export async function warmUp({ options }: Bench, runGo: RunGo, cluster: Cluster): Promise<void> {
+  await Promise.all(cluster.etcdPorts.map(gatewayServes));
+  const loads = [
+    { op: 'put', clientCount: 500 },
+    { op: 'list', clientCount: 0, ...LIST },
+    ...QUIET,
+  ];
+  await runGo(cluster, { connectionCount: 100, loads }, FILL_WARMUPS * options.warmupMs);
+}

@@ -1,0 +1,191 @@
+/** Parses the benchmark's command line. */
+
+import { tmpdir } from 'node:os';
+import { parseArgs } from 'node:util';
+import { findEtcds, type Installation } from './etcd.ts';
+import type { SystemName } from './wires.ts';
+
+/** The parts of the benchmark that `--only` can select. */
+export const PARTS = [
+  'puts',
+  'txns',
+  'keepalives',
+  'gets',
+  'tls',
+  'tls-burst',
+  'watches',
+  'go-client',
+  'churn',
+  'range-stream',
+  'noisy',
+  'grpc',
+  'lists',
+  'json',
+  'v2',
+  'kubernetes',
+  'failover',
+  'restart',
+  'rolling',
+  'join',
+  'backup',
+  'removal',
+  'shapes',
+  'kubernetes-leases',
+  'many-watches',
+  'many-leases',
+  'large',
+  'scattered',
+  'defragment',
+  'continuous-backup',
+  'backup-memory',
+  'migration',
+] as const;
+/** One of PARTS. */
+export type Part = (typeof PARTS)[number];
+
+/** Parts that run only if selected, because they need too much time or disk space. */
+const ASKED_PARTS: ReadonlySet<Part> = new Set([
+  'shapes',
+  'kubernetes-leases',
+  'many-watches',
+  'many-leases',
+  'large',
+  'scattered',
+  'continuous-backup',
+  'backup-memory',
+  'defragment',
+  'migration',
+]);
+
+const DEFAULT_PARTS = PARTS.filter((part) => !ASKED_PARTS.has(part));
+
+/** Text of `--help`. */
+export const USAGE = `usage: node test/programs/bench/main.ts [options]
+
+  --quick               Use short windows, fewer rounds and less data, for development
+  --only=PART,...       Parts to run (default: all but the last ten):
+                        ${PARTS.join(', ')}
+  --system=NAME         System to measure: kvorum, etcd or both (default: both)
+  --etcd=PATH,...       etcd executables to compare with, one column each (default: etcd on PATH)
+  --keys=COUNT          Keys for large (2.5 kB each) and backup-memory (default: 10000000),
+                        and for scattered (default: 3000000)
+  --binary=PATH         Measure this kvorum binary instead of running src/main.ts with node
+  --baseline=PATH       Also measure this kvorum binary, interleaved, in its own column
+  --dir=PATH            Where to create the data directories (default: ${tmpdir()})
+  --windows=COUNT       Measured windows per row; an interval needs six (default: 6)
+  --profile=DIR         Write CPU profiles of kvorum's nodes to DIR (ignored with --binary)
+`;
+
+/** What to measure, and for how long. */
+export type Options = {
+  readonly parts: ReadonlySet<Part>;
+  /** kvorum first, then the baseline if there is one, then the etcds from newest to oldest. */
+  readonly systems: readonly SystemName[];
+  readonly etcds: readonly Installation[];
+  readonly binary: string | undefined;
+  readonly baseline: string | undefined;
+  readonly directory: string;
+  readonly profileDirectory: string | undefined;
+  readonly keyCount: number;
+  readonly valueBytes: number;
+  readonly warmupMs: number;
+  readonly windowMs: number;
+  readonly windowCount: number;
+  /** Number of short-lived clients for the part `churn`. */
+  readonly churnClientCount: number;
+  readonly failoverRounds: number;
+  readonly restartRounds: number;
+  /** Number of keys for the parts `restart` and `removal`. */
+  readonly restartKeyCount: number;
+  /** Number of extra pairs that enlarge the state for the parts `join` and `backup`. */
+  readonly statePairCount: number;
+  /** Value size of those extra pairs. */
+  readonly stateValueBytes: number;
+  /** Number of Kubernetes Lease objects for the part `kubernetes-leases`. */
+  readonly leaseObjectCount: number;
+  readonly manyWatchesCount: number;
+  readonly manyLeasesCount: number;
+  /** Number of keys for the parts `large` and `backup-memory`. */
+  readonly largeKeyCount: number;
+  readonly scatteredKeyCount: number;
+  /** Bytes in use in kvorum's store for the part `defragment`. */
+  readonly defragmentBytes: number;
+};
+
+/**
+ * Parses the command line.
+ *
+ * @returns undefined for `--help`
+ * @throws Error if an option is invalid
+ */
+export function readOptions(args: string[]): Options | undefined {
+  const { values } = parseArgs({
+    args,
+    options: {
+      help: { type: 'boolean', default: false },
+      quick: { type: 'boolean', default: false },
+      only: { type: 'string', default: DEFAULT_PARTS.join(',') },
+      keys: { type: 'string' },
+      system: { type: 'string', default: 'both' },
+      etcd: { type: 'string', default: 'etcd' },
+      binary: { type: 'string' },
+      baseline: { type: 'string' },
+      dir: { type: 'string', default: tmpdir() },
+      windows: { type: 'string' },
+      profile: { type: 'string' },
+    },
+  });
+  if (values.help) return undefined;
+  const { quick } = values;
+  const asked = readSystems(values.system);
+  const etcds = asked.includes('etcd') ? findEtcds(values.etcd.split(',')) : [];
+  return {
+    parts: new Set(values.only.split(',').map(readPart)),
+    systems: [
+      ...asked.filter((name) => name !== 'etcd'),
+      ...(values.baseline === undefined ? [] : ['baseline' as const]),
+      ...etcds.map(({ name }) => name),
+    ],
+    etcds,
+    binary: values.binary,
+    baseline: values.baseline,
+    directory: values.dir,
+    profileDirectory: values.profile,
+    keyCount: 100_000,
+    valueBytes: 256,
+    warmupMs: quick ? 500 : 1_000,
+    windowMs: quick ? 1_500 : 2_000,
+    windowCount: readCount('windows', values.windows ?? (quick ? '1' : '6')),
+    churnClientCount: quick ? 2_000 : 20_000,
+    failoverRounds: quick ? 3 : 10,
+    restartRounds: quick ? 1 : 3,
+    restartKeyCount: quick ? 100_000 : 1_000_000,
+    statePairCount: quick ? 25_600 : 262_144,
+    stateValueBytes: 4_096,
+    leaseObjectCount: quick ? 100_000 : 1_050_000,
+    manyWatchesCount: quick ? 100_000 : 1_000_000,
+    manyLeasesCount: quick ? 90_000 : 900_000,
+    defragmentBytes: quick ? 100e6 : 2e9,
+    scatteredKeyCount: readCount('keys', values.keys ?? (quick ? '300000' : '3000000')),
+    largeKeyCount: readCount('keys', values.keys ?? (quick ? '1000000' : '10000000')),
+  };
+}
+
+function readPart(name: string): Part {
+  const part = PARTS.find((each) => each === name);
+  if (part === undefined) throw new Error(`--only=${name}: one of ${PARTS.join(', ')} is expected`);
+  return part;
+}
+
+function readSystems(name: string): readonly SystemName[] {
+  if (name === 'both') return ['kvorum', 'etcd'];
+  if (name === 'kvorum' || name === 'etcd') return [name];
+  throw new Error(`--system=${name}: kvorum, etcd or both is expected`);
+}
+
+function readCount(option: string, text: string): number {
+  const count = Number(text);
+  if (!Number.isInteger(count) || count < 1)
+    throw new Error(`--${option}=${text}: a count is expected`);
+  return count;
+}

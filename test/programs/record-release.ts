@@ -1,0 +1,173 @@
+/**
+ * Records what a release offers and writes, into test/support/released/NAME/:
+ *
+ *   node test/programs/record-release.ts 0.2
+ *
+ * Everything recorded is produced by that release's own code. An existing record is never replaced.
+ */
+
+import { execFile, execFileSync } from 'node:child_process';
+import {
+  cpSync,
+  existsSync,
+  globSync,
+  mkdirSync,
+  readFileSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { dirname, join } from 'node:path';
+import { promisify } from 'node:util';
+import { gzipSync } from 'node:zlib';
+import t, { type Test } from 'tap';
+import { PermissionType } from '../../include/auth.ts';
+import type { Client } from '../../include/client.ts';
+import { createCluster } from '../support/cluster/processes.ts';
+import {
+  COMPACTED_REVISION,
+  READER_LOGIN,
+  ROOT_LOGIN,
+  readContents,
+} from '../support/released/contents.ts';
+import { loggedEvents } from '../support/released/log-events.ts';
+import { pipedOutput } from '../support/released/piped-output.ts';
+import {
+  RELEASE_NAMES,
+  RELEASES,
+  recordPath,
+  releasesSince,
+} from '../support/released/releases.ts';
+import { runningSurface } from '../support/released/running-surface.ts';
+import { ROOT, unpackRelease } from '../support/upgrade/releases.ts';
+
+/** Long enough that no recorded lease expires during a test. */
+const LEASE_SECONDS = 1_000_000;
+
+const release = RELEASE_NAMES.find((name) => name === process.argv[2]);
+if (release === undefined) throw new Error(`give one of ${RELEASE_NAMES.join(', ')}`);
+const hasAuth = release !== '0.1';
+const hasBackups = releasesSince('0.3').includes(release);
+const { directory, program, library } = await unpackRelease(release);
+const { connect }: typeof import('../../src/kvorum.ts') = await import(library);
+
+async function run(args: readonly string[], cwd: string): Promise<string> {
+  return (await promisify(execFile)(process.execPath, [program, ...args], { cwd })).stdout;
+}
+
+function save(name: string, content: string | Buffer): void {
+  const path = recordPath(release!, name);
+  mkdirSync(dirname(path), { recursive: true });
+  writeFileSync(path, content);
+}
+
+function saveJson(name: string, value: unknown): void {
+  save(name, `${JSON.stringify(value, null, 2)}\n`);
+}
+
+/** Creates a file or folder of the record, unless it exists. */
+function record(name: string, create: (t: Test) => Promise<void>): void {
+  if (!existsSync(recordPath(release!, name))) t.test(name, create);
+}
+
+/** Data files are mostly zeros. */
+function saveCompressed(folder: string, cwd: string, pattern: string): void {
+  for (const name of globSync(pattern, { cwd })) {
+    const path = join(cwd, name);
+    const isKept = statSync(path).isFile() && !name.endsWith('events');
+    if (isKept) save(join(folder, `${name}.gz`), gzipSync(readFileSync(path), { level: 9 }));
+  }
+}
+
+async function writeKeys(client: Client): Promise<void> {
+  for (let count = 0; count < 8; count += 1) await client.put('counter', String(count));
+  await client.compact(COMPACTED_REVISION, { physical: true });
+  await client.put('app/text', 'grüße 世界\n');
+  await client.put('app/empty', '');
+  await client.put(Buffer.from([0, 1, 0xfe, 0xff]), Buffer.from([0xff, 0, 0x80]));
+  await client.put('several pages', 'abcdefghij'.repeat(900));
+  await client.txn({ then: ['a', 'b', 'c'].map((name) => ({ put: `txn/${name}`, value: name })) });
+  await client.delete('txn/b');
+  const { id } = await client.grantLease(LEASE_SECONDS);
+  for (const name of ['a', 'b']) await client.put(`leased/${name}`, name, { lease: id });
+  await client.grantLease(LEASE_SECONDS + 1);
+}
+
+async function writeNewerParts(client: Client): Promise<void> {
+  for (const length of [1_901, 3_000]) await client.put('k'.repeat(length), 'long key');
+  await client.v2.put('/dir/file', 'v2 value');
+  await client.v2.put('/empty', '', { directory: true });
+  await client.v2.post('/queue', 'in order');
+  for (const { user, password } of [ROOT_LOGIN, READER_LOGIN]) {
+    await client.addUser(user, { password });
+    await client.addRole(user);
+    await client.grantRole(user, user);
+  }
+  await client.grantPermission('reader', 'app/', { prefix: true, type: PermissionType.Read });
+  await client.grantPermission('reader', 'app/empty', { type: PermissionType.Read, denies: true });
+  await client.enableAuth();
+}
+
+t.setTimeout(900_000);
+
+record('surface.json', async (t) => {
+  const { runCommand } = await import(join(directory, 'test/commands/fake-terminal.ts'));
+  const surface = await runningSurface(t, program, {
+    directory,
+    run: async (args) => (await runCommand(args)).out,
+  });
+  saveJson('surface.json', surface);
+});
+
+record('events.json', async () => saveJson('events.json', loggedEvents(directory)));
+
+record('piped.json', async (t) => {
+  const { commands } = JSON.parse(readFileSync(recordPath(release, 'surface.json'), 'utf8'));
+  saveJson('piped.json', await pipedOutput(t, program, (word) => commands.includes(word)));
+});
+
+record('files', async (t) => {
+  const cluster = await createCluster(t, { size: 1 });
+  const { directory: cwd, endpoints } = cluster;
+  await cluster.start(0, hasBackups ? ['--backup-target', join(cwd, 'live')] : [], {}, program);
+  const login = hasAuth ? ROOT_LOGIN : {};
+  const flags = ['--endpoints', endpoints.join()];
+  if (hasAuth) flags.push('--user', `${ROOT_LOGIN.user}:${ROOT_LOGIN.password}`);
+  const client = connect({ endpoints, ...login });
+  t.teardown(() => client.close());
+  // The first snapshot is of the empty store, so a restore replays every kind of change.
+  if (hasBackups) await run(['--endpoints', endpoints.join(), 'backup', 'wait'], cwd);
+  await writeKeys(client);
+  if (hasAuth) await writeNewerParts(client);
+  if (releasesSince('0.4').includes(release)) {
+    await run([...flags, 'quota', 'set', 'app/', '--keys=100', '--soft-bytes=1MB'], cwd);
+    await run([...flags, 'rate-limit', 'set', 'user', 'reader', '--requests=1000'], cwd);
+    await run([...flags, 'member', 'update', '0', '--zone=east'], cwd);
+  }
+
+  await run([...flags, 'snapshot', 'save', 'backup'], cwd);
+  if (hasAuth) await run([...flags, 'snapshot', 'save', '--format', 'etcd', 'backup-etcd'], cwd);
+  await run(['snapshot', 'restore', 'backup', '--id', '0', '--data-dir', 'restored'], cwd);
+  writeFileSync(join(cwd, 'export'), await run([...flags, 'export'], cwd));
+  const saved = await readContents(client, release);
+  if (hasBackups) {
+    await run([...flags, 'backup', 'wait'], cwd);
+    cpSync(join(cwd, 'live'), join(cwd, 'target'), { recursive: true });
+  }
+
+  // The node is killed before it flushes its store, so this write is only in the WAL.
+  await client.put('only in the WAL', 'last');
+  const crashed = await readContents(client, release);
+  await cluster.kill(0);
+
+  saveCompressed('files', cwd, '{nodes.conf,backup*,export,{node-0,restored,target}/**/*}');
+  save('files/contents.json.gz', gzipSync(JSON.stringify({ saved, crashed })));
+});
+
+record('programs', async () => {
+  if (!releasesSince('0.3').includes(release)) return;
+  const input = execFileSync('git', ['archive', RELEASES[release].commit, 'examples'], {
+    cwd: ROOT,
+  });
+  execFileSync('tar', ['-x', '-C', directory], { input });
+  saveCompressed('programs', join(directory, 'examples'), '**/*.{js,json,html,css}');
+});

@@ -1,0 +1,99 @@
+/** The reader of users' files: encodings, line ends, limits and PEM. */
+
+import { createPrivateKey, generateKeyPairSync } from 'node:crypto';
+import { join } from 'node:path';
+import t from 'tap';
+import { normalizePem } from '../../../src/base/pem.ts';
+import { readUserFile, YAML_COMMENT } from '../../../src/base/user-file.ts';
+import {
+  decodeUserText,
+  encodingNamed,
+  findEncodingFault,
+  UserTextDecoder,
+} from '../../../src/base/user-text.ts';
+import { readPemFile } from '../../../src/tls/pem-files.ts';
+import { savedForms } from '../../support/base/saved-forms.ts';
+
+const TEXT = '\ncafé € \u{1f600} \ufffd\n\nlast';
+
+const latin1 = (text: string): Buffer => Buffer.from(text, 'latin1');
+
+t.test('every saved form decodes to the same text, wherever the chunks end', async (t) => {
+  for (const [name, bytes] of savedForms(TEXT)) {
+    const divisions = [...bytes.keys()].map((at) => [bytes.subarray(0, at), bytes.subarray(at)]);
+    divisions.push([...bytes].map((byte) => Buffer.of(byte)));
+    const texts = divisions.map((chunks) => {
+      const decoder = new UserTextDecoder();
+      return chunks.map((chunk) => decoder.write(chunk)).join('') + decoder.end();
+    });
+    t.strictSame([...new Set(texts)], [TEXT], name);
+  }
+  t.equal(findEncodingFault(TEXT), undefined);
+});
+
+t.test('a complete line is returned without waiting for more input', async (t) => {
+  t.equal(new UserTextDecoder().write(Buffer.from('\n')), '\n');
+  t.equal(new UserTextDecoder().write(latin1('\xe9\r')), '\udce9\n');
+});
+
+t.test('invalid input is reported with its line and cause', async (t) => {
+  const cases = [
+    [Buffer.concat([Buffer.from('é\r\n'), latin1('caf\xe9')]), 2, /0xe9 .*UTF-8.*Windows-1252/],
+    [Buffer.from('ab\n€').subarray(0, -1), 2, /0xe2/],
+    [Buffer.from('\ufeffa\n\ud800b', 'utf16le'), 2, /not valid UTF-16LE/],
+    [Buffer.from('\ufeffab', 'utf16le').subarray(0, -1), 1, /not valid UTF-16LE/],
+    [Buffer.from('abc', 'utf16le'), 1, /UTF-16 without a byte order mark/],
+    [latin1('\xff\xfe\0\0a\0\0\0'), 1, /UTF-32/],
+  ] as const;
+  for (const [bytes, line, reason] of cases) {
+    const { text, encoding } = decodeUserText(bytes);
+    t.match(findEncodingFault(text, encoding), { line, reason });
+  }
+});
+
+t.test('a named encoding is used unless the input has a BOM', async (t) => {
+  const decode = (label: string, bytes: Buffer): string => {
+    const decoder = new UserTextDecoder(encodingNamed(label));
+    return decoder.write(bytes) + decoder.end();
+  };
+  t.equal(decode('CP1252', latin1('\xe9\x80')), 'é€');
+  t.equal(decode('utf16le', Buffer.from('é', 'utf16le')), 'é');
+  t.equal(decode('cp1252', Buffer.from('\ufeffé')), 'é');
+  t.match(findEncodingFault(decode('shift_jis', latin1('a\x82')), 'shift_jis'), { line: 1 });
+  t.equal(encodingNamed('klingon'), undefined);
+});
+
+t.test('an error about a file names the file, the cause and the remedy', async (t) => {
+  const home = t.testdir({
+    comments: latin1('# f\xfcr\na: "x" # f\xfcr\n'),
+    quoted: latin1('a: 1\nb: "x # \xfc"\n'),
+    word: latin1('a: x#\xfc\n'),
+  });
+  const read = (name: string) => () => readUserFile(join(home, name), { comment: YAML_COMMENT });
+  t.doesNotThrow(read('comments'));
+  t.throws(read('quoted'), /quoted:2: byte 0xfc is not valid UTF-8.*save the file as UTF-8/);
+  t.throws(read('word'), /word:1: byte 0xfc/);
+  t.throws(read('none'), /cannot read .*none \(ENOENT\): check the path/);
+  t.throws(read('.'), /EISDIR.*not a directory/);
+  t.throws(() => readUserFile(join(home, 'word'), { bytesMax: 3 }), /limit of 3 bytes/);
+});
+
+t.test('a PEM file is read however it was saved or pasted', async (t) => {
+  const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
+  const pem = String(privateKey.export({ type: 'pkcs8', format: 'pem' }));
+  const forms = {
+    ...Object.fromEntries(savedForms(pem)),
+    indented: pem.replaceAll(/^/gm, '    '),
+    'on one line': pem.replaceAll('\n', ' '),
+    'from JSON': JSON.stringify(pem),
+    'with blank lines': pem.replaceAll('\n', ' \n\n'),
+    'after a description': latin1(`subject=M\xfcller\n${pem}`),
+  };
+  const home = t.testdir(forms);
+  for (const name of Object.keys(forms)) {
+    const content = readPemFile({ path: join(home, name), setting: '--key-file' });
+    t.ok(createPrivateKey(content).equals(privateKey), name);
+  }
+  const der = privateKey.export({ type: 'pkcs8', format: 'der' });
+  t.strictSame(normalizePem(der), der, 'DER is unchanged');
+});

@@ -1,0 +1,139 @@
+/** Password checks: correct logins are cached, and wrong ones are rate-limited. */
+
+import t from 'tap';
+import { ErrorCode } from '../../../../include/rpc.ts';
+import {
+  FAILURES_KEPT_MAX,
+  LOGINS_PER_ORIGIN_MAX,
+  LoginQueue,
+} from '../../../../src/node/identity/login-queue.ts';
+import { Logins } from '../../../../src/node/identity/logins.ts';
+import { ManualClock } from '../../../support/rpc/manual-clock.ts';
+
+const HOME = '10.0.0.1';
+
+/** Creates logins in which a password is its own hash. `checks` counts the hash checks. */
+function create(users: Record<string, string>) {
+  const clock = new ManualClock();
+  const seen = { checks: 0, hash: '' };
+  const auth = {
+    passwordHash: (name: string) => users[name] || undefined,
+    user: (name: string) =>
+      name in users
+        ? { name, roles: [], passwordRevision: 1, hasPassword: users[name] !== '' }
+        : undefined,
+  };
+  const isRight = async (password: string, hash: string): Promise<boolean> => {
+    seen.checks += 1;
+    seen.hash = hash;
+    return password === hash;
+  };
+  const logins = new Logins({ auth, clock, isRight, bcryptCost: 8 });
+  const check = (user: string, password: string, origin = HOME) =>
+    new Promise<ErrorCode | 0>((resolve) => {
+      logins.check({ user, password, origin }, (then) => then(0), resolve);
+    });
+  return { clock, seen, logins, check, users };
+}
+
+t.test('a successful login is cached until the password changes', async (t) => {
+  const { seen, check, users } = create({ ann: 'geheim' });
+  const checksOf = async (password: string): Promise<[ErrorCode | 0, number]> => {
+    seen.checks = 0;
+    return [await check('ann', password), seen.checks];
+  };
+  t.strictSame(await checksOf('geheim'), [0, 1]);
+  t.strictSame(await checksOf('geheim'), [0, 0]);
+  t.strictSame(await checksOf('Geheim'), [ErrorCode.AuthFailed, 1], 'a wrong one is checked');
+  users.ann = 'other';
+  t.strictSame(await checksOf('geheim'), [ErrorCode.AuthFailed, 1]);
+  users.ann = 'geheim';
+  t.strictSame(await checksOf('geheim'), [0, 1], 'the cache entry was dropped');
+});
+
+t.test('a cached login takes at most 0.1 ms of CPU time', async (t) => {
+  const { logins, check } = create({ ann: 'geheim' });
+  await check('ann', 'geheim');
+  const login = { user: 'ann', password: 'geheim', origin: HOME };
+  let rightCount = 0;
+  const settle = (refusal: ErrorCode | 0): void => {
+    if (refusal === 0) rightCount += 1;
+  };
+  const before = process.cpuUsage();
+  for (let count = 0; count < 10_000; count += 1) logins.check(login, () => {}, settle);
+  const { user, system } = process.cpuUsage(before);
+  t.equal(rightCount, 10_000);
+  t.ok(user + system < 1_000_000, `10,000 took ${(user + system) / 1_000} ms`);
+});
+
+t.test('the login cache does not speed up password guessing', async (t) => {
+  const { logins, check } = create({ ann: 'geheim' });
+  await check('ann', 'geheim');
+  const told: string[] = [];
+  const guess = (password: string, origin = HOME): void =>
+    logins.check(
+      { user: 'ann', password, origin },
+      () => {}, // the member never catches up
+      (refusal) => told.push(`${password} ${refusal}`),
+    );
+  for (const password of ['a', 'b', 'geheim']) guess(password);
+  t.strictSame(told, [], 'the correct password waits for the earlier guesses');
+  guess('geheim', '10.0.0.2');
+  t.strictSame(told, ['geheim 0'], 'another origin is not delayed');
+
+  for (let count = 0; count < 4; count += 1) await check('ann', `${count}`, '10.0.0.3');
+  guess('geheim', '10.0.0.3');
+  t.equal(told.length, 1, 'the cache does not bypass the backoff');
+});
+
+t.test('an unknown user costs the same hash check as a known one', async (t) => {
+  const { check, seen } = create({ ann: 'geheim', bob: '' });
+  t.equal(await check('ann', 'wrong'), ErrorCode.AuthFailed);
+  t.equal(await check('nobody', 'wrong'), ErrorCode.AuthFailed);
+  t.equal(seen.checks, 2);
+  t.match(seen.hash, /^\$2a\$08\$.{53}$/, 'with the cost of new hashes');
+  t.equal(await check('bob', 'x'), ErrorCode.NoPasswordUser);
+  t.equal(await check('ann', 'x'.repeat(73)), ErrorCode.PasswordTooLong);
+});
+
+t.test('wrong passwords cause a backoff for that user and origin only', async (t) => {
+  const { clock, check } = create({ ann: 'geheim', bob: 'bobs' });
+  for (let count = 0; count < 4; count += 1) await check('ann', 'wrong');
+  let isAnswered = false;
+  const late = check('ann', 'geheim').then(() => {
+    isAnswered = true;
+  });
+  t.equal(await check('bob', 'bobs'), 0);
+  t.equal(await check('ann', 'geheim', '10.0.0.2'), 0);
+  t.notOk(isAnswered);
+  clock.advance(100);
+  await late;
+});
+
+t.test('origins are served round-robin, each with a limited share of the queue', async (t) => {
+  const lanes = new LoginQueue(new ManualClock());
+  const begun: string[] = [];
+  const ends: (() => void)[] = [];
+  const add = (user: string, origin: string): boolean =>
+    lanes.add(user, origin, (done) => {
+      begun.push(user);
+      ends.push(() => done(true));
+    });
+  for (let count = 0; count <= LOGINS_PER_ORIGIN_MAX; count += 1) add(`guess${count}`, 'bad');
+  t.notOk(add('guess', 'bad'), "one is in progress, and the others fill the origin's share");
+  t.ok(add('ann', HOME));
+  for (let count = 0; count < 3; count += 1) ends[count]!();
+  t.strictSame(begun.slice(0, 4), ['guess0', 'guess1', 'ann', 'guess2']);
+});
+
+t.test('the number of tracked login failures is bounded', async (t) => {
+  const lanes = new LoginQueue(new ManualClock());
+  const fail = (user: string): void => void lanes.add(user, HOME, (done) => done(false));
+  for (let count = 0; count < 4; count += 1) fail('first');
+  for (let count = 0; count < FAILURES_KEPT_MAX; count += 1) fail(`${count}`);
+  let isBegun = false;
+  lanes.add('first', HOME, () => {
+    isBegun = true;
+  });
+  t.ok(isBegun, 'the oldest failure is evicted');
+});

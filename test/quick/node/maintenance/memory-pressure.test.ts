@@ -1,0 +1,86 @@
+/** What a member delays near its memory limit. */
+
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import t from 'tap';
+import { NO_LOG } from '../../../../include/log.ts';
+import {
+  LARGE_TASK_WAIT_MS_MAX,
+  MEMORY_CHECK_MS,
+  MEMORY_SPARE_BYTES,
+} from '../../../../include/memory.ts';
+import {
+  MemoryPressure,
+  TRIM_GROWTH_BYTES,
+} from '../../../../src/node/maintenance/memory-pressure.ts';
+import { ManualClock } from '../../../support/rpc/manual-clock.ts';
+
+function start(spareBytes) {
+  const clock = new ManualClock();
+  const state = { spareBytes, warnings: [], started: [] };
+  const log = { ...NO_LOG, warn: (event) => state.warnings.push(event) };
+  const pressure = new MemoryPressure(() => state.spareBytes, clock, log);
+  /** Starts a task, and returns the function that ends it. */
+  const begin = (name) => {
+    const { promise, resolve } = Promise.withResolvers();
+    void pressure.runLargeTask(() => state.started.push(name) && promise);
+    return resolve;
+  };
+  const pass = async (ms) => {
+    for (let passedMs = 0; passedMs < ms; passedMs += MEMORY_CHECK_MS) {
+      await nextTurn();
+      clock.advance(MEMORY_CHECK_MS);
+    }
+    await nextTurn();
+    return state.started.splice(0);
+  };
+  return { state, begin, pass };
+}
+
+t.test('with spare memory, large tasks run together', async (t) => {
+  const { state, begin, pass } = start(MEMORY_SPARE_BYTES);
+  for (const name of ['a', 'b']) begin(name);
+  t.strictSame([await pass(0), state.warnings], [['a', 'b'], []]);
+});
+
+t.test('near the limit, large tasks run one at a time until memory is free again', async (t) => {
+  const { state, begin, pass } = start(MEMORY_SPARE_BYTES - 1);
+  const [endFirst] = ['a', 'b', 'c'].map(begin);
+  t.strictSame(await pass(1_000), ['a']);
+  endFirst();
+  t.strictSame(await pass(1_000), ['b']);
+  state.spareBytes = MEMORY_SPARE_BYTES;
+  t.strictSame(await pass(1_000), ['c']);
+  t.strictSame(state.warnings, ['memory low']);
+});
+
+t.test('a task that never ends delays the next one only for a while', async (t) => {
+  const { begin, pass } = start(0);
+  for (const name of ['stalled', 'next']) begin(name);
+  t.strictSame(await pass(LARGE_TASK_WAIT_MS_MAX - MEMORY_CHECK_MS), ['stalled']);
+  t.strictSame(await pass(MEMORY_CHECK_MS), ['next']);
+});
+
+t.test(
+  'near the limit, the allocator is trimmed each time that the process has grown',
+  async (t) => {
+    const clock = new ManualClock();
+    const state = { spareBytes: MEMORY_SPARE_BYTES, trimCount: 0 };
+    const pressure = new MemoryPressure(
+      () => state.spareBytes,
+      clock,
+      NO_LOG,
+      async () => {
+        state.trimCount += 1;
+      },
+    );
+    const counts = [];
+    for (const grownBytes of [0, 1, TRIM_GROWTH_BYTES, 1]) {
+      state.spareBytes -= grownBytes;
+      clock.advance(MEMORY_CHECK_MS);
+      pressure.check();
+      await nextTurn();
+      counts.push(state.trimCount);
+    }
+    t.strictSame(counts, [0, 1, 1, 2]);
+  },
+);

@@ -1,0 +1,50 @@
+/** Background work pauses while requests are served, and runs at full speed otherwise. */
+
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import t from 'tap';
+import { Throttle } from '../../../../src/node/maintenance/throttle.ts';
+import { ManualClock } from '../../../support/rpc/manual-clock.ts';
+
+function createThrottle() {
+  const clock = new ManualClock();
+  const state = { servedCount: 5, stepCount: 0 };
+  const throttle = new Throttle(clock, () => state.servedCount);
+  const step = (): void => {
+    state.stepCount += 1;
+  };
+  return { clock, state, after: (tookMs: number) => throttle.after(3 * tookMs, step) };
+}
+
+t.test('on a busy member the next step waits for the given pause', async (t) => {
+  const { clock, state, after } = createThrottle();
+  for (const tookMs of [2, 4]) {
+    const { stepCount } = state;
+    state.servedCount += 1;
+    after(tookMs);
+    await nextTurn();
+    clock.advance(3 * tookMs - 1);
+    t.equal(state.stepCount, stepCount);
+    clock.advance(1);
+    t.equal(state.stepCount, stepCount + 1);
+  }
+});
+
+t.test('on an idle member the next step runs in the next event-loop iteration', async (t) => {
+  const { clock, state, after } = createThrottle();
+  after(1);
+  clock.advance(3);
+  t.equal(state.stepCount, 1);
+  clock.advance(6);
+  after(1);
+  await nextTurn();
+  t.equal(state.stepCount, 1, 'a request was served recently');
+  clock.advance(3);
+  t.equal(state.stepCount, 2);
+  after(1);
+  await nextTurn();
+  t.equal(state.stepCount, 3);
+  state.servedCount += 1;
+  after(1);
+  await nextTurn();
+  t.equal(state.stepCount, 3, 'the member is busy again');
+});

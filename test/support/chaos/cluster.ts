@@ -1,0 +1,180 @@
+/** The nodes and the network of a chaos run: the targets of its faults. */
+
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Client } from '../../../include/client.ts';
+import { type NodeStatus, Role } from '../../../include/node.ts';
+import { KvorumError } from '../../../include/rpc.ts';
+import type { Random } from '../../../src/base/random.ts';
+import { connect } from '../../../src/client/connect.ts';
+import { freePorts } from '../free-ports.ts';
+import type { Cleanup } from './cleanup.ts';
+import { FreezableDisk } from './freezable-disk.ts';
+import type { Machine } from './machine.ts';
+import { NamespaceNetwork } from './namespaces.ts';
+import { createLoopback, type Network } from './network.ts';
+import { NodeProcess } from './node-process.ts';
+import { SmallDisk } from './small-disk.ts';
+
+/** Options of a cluster. */
+export type ClusterOptions = {
+  readonly nodeCount: number;
+  readonly binary: string;
+  readonly directory: string;
+  readonly machine: Machine;
+  /** Whether a file system can be frozen. */
+  readonly hasFreezing: boolean;
+  readonly cleanup: Cleanup;
+  readonly random: Random;
+  readonly onUnasked: (node: NodeProcess, how: string) => void;
+};
+
+/** Large enough for a node's log and store, so that only an injected fault fills the disk. */
+const SMALL_DISK_MIB = 384;
+
+/** The image is sparse, so only what the node writes takes space. */
+const FREEZABLE_DISK_MIB = 2_048;
+
+/** Milliseconds that a transfer of leadership may take. */
+const TRANSFER_MS = 1_500;
+
+/** Timeout of a status request. */
+const STATUS_MS = 500;
+
+/** The port of every node, where each has an address of its own. */
+const PORT = 7001;
+
+/** The cluster. */
+export class Cluster {
+  readonly network: Network;
+  readonly nodes: readonly NodeProcess[];
+  /** One client per node, which connects to that node only. */
+  readonly observers: readonly Client[];
+  /** The node that lives on a small disk, if that is possible. */
+  readonly smallDisk: { readonly node: number; readonly disk: SmallDisk } | undefined;
+  /** Another node, whose disk can hang, if that is possible. */
+  readonly freezableDisk: { readonly node: number; readonly disk: FreezableDisk } | undefined;
+  readonly #options: ClusterOptions;
+  #pathCount = 0;
+
+  private constructor(options: ClusterOptions, network: Network, ports: readonly number[]) {
+    const { nodeCount, binary, directory, machine, cleanup, random, onUnasked } = options;
+    this.#options = options;
+    this.network = network;
+    const endpoints = network.addresses.map((address, slot) => `${address}:${ports[slot]}`);
+    const lines = network.addresses.map((address, slot) => `${slot} ${address} ${ports[slot]}`);
+    const logEntriesKept = [50, 1_000, 10_000][random.below(3)]!;
+    const small = random.below(nodeCount);
+    mkdirSync(directory, { recursive: true });
+    this.smallDisk = machine.hasMounts
+      ? {
+          node: small,
+          disk: new SmallDisk(join(directory, 'small-disk'), SMALL_DISK_MIB, cleanup),
+        }
+      : undefined;
+    this.freezableDisk = options.hasFreezing
+      ? {
+          node: (small + 1) % nodeCount,
+          disk: new FreezableDisk(join(directory, 'freezable-disk'), FREEZABLE_DISK_MIB, cleanup),
+        }
+      : undefined;
+    writeFileSync(join(directory, 'nodes.conf'), `${lines.join('\n')}\n`);
+    this.nodes = endpoints.map((endpoint, id) => {
+      const dataDir = this.dataDirOf(id);
+      const serve = ['serve', '--id', `${id}`, '--conf', 'nodes.conf', '--data-dir', dataDir];
+      const flags = ['--log-entries-kept', `${logEntriesKept}`];
+      const command = [...network.enter(id), binary, ...serve, ...flags];
+      const logPath = join(directory, `node-${id}.log`);
+      return new NodeProcess({ id, endpoint, command, directory, logPath, cleanup, onUnasked });
+    });
+    this.observers = endpoints.map((endpoint) => connect({ endpoints: [endpoint] }));
+  }
+
+  /** Creates a cluster without starting its nodes. */
+  static async create(options: ClusterOptions): Promise<Cluster> {
+    const { nodeCount, machine, cleanup } = options;
+    if (machine.hasNamespaces) {
+      const network = new NamespaceNetwork(nodeCount, machine, cleanup);
+      return new Cluster(
+        options,
+        network,
+        network.addresses.map(() => PORT),
+      );
+    }
+    return new Cluster(options, createLoopback(nodeCount), await freePorts(nodeCount));
+  }
+
+  /** Where the nodes listen. */
+  get endpoints(): readonly string[] {
+    return this.nodes.map(({ endpoint }) => endpoint);
+  }
+
+  /** Returns the path of a node's data directory. */
+  dataDirOf(id: number): string {
+    const own = [this.smallDisk, this.freezableDisk].find((each) => each?.node === id);
+    return own?.disk.path ?? join(this.#options.directory, `node-${id}`);
+  }
+
+  /** Returns a path in the run's directory that has not been used yet. */
+  freshPath(name: string): string {
+    this.#pathCount += 1;
+    return join(this.#options.directory, `${name}-${this.#pathCount}`);
+  }
+
+  /** Makes a second process of a member on a copy of its directory; it does not run yet. */
+  createTwin(id: number, dataDir: string): NodeProcess {
+    const { directory, cleanup, onUnasked } = this.#options;
+    const program = [process.execPath, join(import.meta.dirname, 'twin.ts')];
+    const command = [...this.network.enter(id), ...program, `${id}`, 'nodes.conf', dataDir];
+    const logPath = `${dataDir}.log`;
+    return new NodeProcess({ id, endpoint: '', command, directory, logPath, cleanup, onUnasked });
+  }
+
+  /** Returns a node's status, or undefined if it does not answer. */
+  statusOf(id: number): Promise<NodeStatus | undefined> {
+    const { endpoint } = this.nodes[id]!;
+    return this.observers[id]!.status({ endpoint, timeoutMs: STATUS_MS }).catch(
+      (error: unknown) => {
+        if (error instanceof KvorumError) return undefined;
+        throw error;
+      },
+    );
+  }
+
+  /** Returns the node that claims leadership in the highest term. */
+  async findLeader(): Promise<NodeProcess | undefined> {
+    const asked = this.nodes.map(({ id }) => this.statusOf(id));
+    const leaders = (await Promise.all(asked)).filter((status) => status?.role === Role.Leader);
+    leaders.sort((one, other) => (other?.term ?? 0) - (one?.term ?? 0));
+    return this.nodes[leaders[0]?.nodeId ?? -1];
+  }
+
+  /** Tries to make a node the leader, which other faults may prevent. Returns whether it leads. */
+  async makeLeader(id: number): Promise<boolean> {
+    const leader = await this.findLeader();
+    if (leader === undefined || leader.id === id) return leader !== undefined;
+    try {
+      await this.observers[leader.id]!.moveLeader(id, { timeoutMs: TRANSFER_MS });
+      return true;
+    } catch (error) {
+      if (error instanceof KvorumError) return false;
+      throw error;
+    }
+  }
+
+  /** Clears all faults, so that every node is running, connected and has free disk space. */
+  mend(): void {
+    this.network.heal();
+    this.smallDisk?.disk.clear();
+    this.freezableDisk?.disk.thaw();
+    for (const node of this.nodes) {
+      node.thaw();
+      node.start();
+    }
+  }
+
+  /** Closes the observer clients. */
+  async close(): Promise<void> {
+    for (const observer of this.observers) await observer.close();
+  }
+}

@@ -1,0 +1,30 @@
+/** The earlier releases, whose programs must keep working and whose data must keep opening. */
+
+import { join } from 'node:path';
+
+/** The last commit of each release, and the protocol version that it speaks. */
+export const RELEASES = {
+  '0.1': { commit: '400233853f1e29e94bd6b0d5462a39a605153cd7', protocolVersion: 2 },
+  '0.2': { commit: '9309ca0144392af55b5c0796bf474f66c640d955', protocolVersion: 5 },
+  '0.3': { commit: '99b3d9a816d74c791026d32389bdae493d78ab21', protocolVersion: 6 },
+  '0.4': { commit: '182bf9a7f2c9608f61fd3a6c4cfd41cc5745c3d5', protocolVersion: 7 },
+  '0.5': { commit: '3a260de54e8160c6bea49fc583565aa62ede02ff', protocolVersion: 8 },
+  '0.6': { commit: '02122b5e256e64d6383784960f9650acd8368dee', protocolVersion: 9 },
+  '0.7': { commit: '3e22a06e310c41eb60501f6c10174e514afa24bd', protocolVersion: 10 },
+} as const;
+
+/** The name of an earlier release. */
+export type ReleaseName = keyof typeof RELEASES;
+
+/** The names of all earlier releases, oldest first. */
+export const RELEASE_NAMES = Object.keys(RELEASES) as ReleaseName[];
+
+/** Returns the path of a file that `test/programs/record-release.ts` recorded from a release. */
+export function recordPath(name: ReleaseName, ...file: readonly string[]): string {
+  return join(import.meta.dirname, name, ...file);
+}
+
+/** Returns a release and all later ones, for a record that earlier releases do not have. */
+export function releasesSince(first: ReleaseName): ReleaseName[] {
+  return RELEASE_NAMES.slice(RELEASE_NAMES.indexOf(first));
+}

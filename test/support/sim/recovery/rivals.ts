@@ -1,0 +1,131 @@
+/**
+ * Checks that a history stops serving where the recovery rules say so. One member acknowledges
+ * writes, so it leads a working majority. The other answers reads from a state that is neither
+ * before nor after the leader's. It must stop if the leader is on a fork of its own history, is its
+ * successor, or leaves it no majority.
+ *
+ * A cluster without client data must stop serving even if the member with data answers nothing.
+ */
+
+import { Role } from '../../../../include/node.ts';
+import { PEER_SILENCE_MAX_MS, RECONNECT_MAX_MS } from '../../../../include/rpc.ts';
+import { majorityOf } from '../../../../src/node/raft/quorum.ts';
+import { incarnationRecord } from '../../../../src/node/raft/raft.ts';
+import { must } from '../../../../src/sim/world/violation.ts';
+import { countMemberSteps, type History, hasData, leadsTo, nameOf } from './histories.ts';
+import type { Run } from './machine.ts';
+import { Property } from './properties.ts';
+import type { Site } from './site.ts';
+import { exchangeEvidence, isOldRelease } from './undetectable.ts';
+import { SERVING_MS } from './workload.ts';
+
+/** The time to drop a dead connection, to dial again and to stop. */
+const NOTICE_MS_MAX = PEER_SILENCE_MAX_MS + RECONNECT_MAX_MS + SERVING_MS + 500;
+
+type Pair = { readonly leader: Run; readonly other: Run; readonly sinceMs: number };
+
+/** The pairs of members that serve different histories. */
+export class Rivals {
+  readonly #site: Site;
+  readonly #acknowledgedMs: WeakMap<Run, number> = new WeakMap();
+  readonly #answeredMs: WeakMap<Run, number> = new WeakMap();
+  #pairs: readonly Pair[] = [];
+
+  constructor(site: Site) {
+    this.#site = site;
+  }
+
+  acknowledged(run: Run): void {
+    this.#acknowledgedMs.set(run, this.#site.world.nowMs);
+  }
+
+  answered(run: Run): void {
+    this.#answeredMs.set(run, this.#site.world.nowMs);
+  }
+
+  /** Checks the deadline of each pair. Returns whether there is any pair. */
+  check(): boolean {
+    const { runs, world } = this.#site;
+    const serving = (times: WeakMap<Run, number>): readonly Run[] =>
+      runs.filter((run) => world.nowMs - (times.get(run) ?? -SERVING_MS) < SERVING_MS);
+    const readers = serving(this.#answeredMs);
+    const pairsOf = (leader: Run, others: readonly Run[]): Pair[] =>
+      others.map((other) => {
+        const known = this.#pairs.find((pair) => pair.leader === leader && pair.other === other);
+        return known ?? { leader, other, sinceMs: world.nowMs };
+      });
+    this.#pairs = [
+      ...serving(this.#acknowledgedMs).flatMap((leader) =>
+        pairsOf(
+          leader,
+          readers.filter((other) => this.#areRivals(leader, other)),
+        ),
+      ),
+      ...readers.filter(leadsEmptyCluster).flatMap((leader) =>
+        pairsOf(
+          leader,
+          runs.filter((other) => this.#isSurvivor(leader, other)),
+        ),
+      ),
+    ];
+    for (const { leader, other, sinceMs } of this.#pairs) {
+      const serves = ({ machine, state }: Run): string => `${machine.name} serves ${nameOf(state)}`;
+      const detail = (): string => `${serves(leader)}, and ${serves(other)}`;
+      const property = hasData(leader.state) ? Property.OneServes : Property.Yields;
+      must(world.nowMs - sinceMs < NOTICE_MS_MAX, property, detail);
+    }
+    return this.#pairs.length > 0;
+  }
+
+  #areRivals(leader: Run, other: Run): boolean {
+    if (leader.state === undefined || !hasData(other.state)) return false;
+    if (!shareAddresses(leader.state.history, other.state.history)) return false;
+    if (leadsTo(other.state, leader.state)) return false;
+    if (leadsTo(leader.state, other.state) || isOldRelease(leader) || isOldRelease(other))
+      return false;
+    return this.#mustYield(leader, other) && this.#site.areConnected(leader.machine, other.machine);
+  }
+
+  /** Returns whether the rules stop one of the two. Otherwise they only refuse each other. */
+  #mustYield(leader: Run, other: Run): boolean {
+    const { history } = leader.state!;
+    const { history: own, configuration } = other.state!;
+    // Raft alone reveals a fork among the same members. Any other conflict needs evidence.
+    const hasSameMembers =
+      history === own && countMemberSteps(leader.state!) === countMemberSteps(other.state!);
+    if (!hasSameMembers && !exchangeEvidence(leader, other)) return false;
+    if (history === own) return leader.dials(other) || other.dials(leader);
+    if (own.descendsFrom(history)) return false;
+    if (history.descendsFrom(own)) {
+      const isRecorded = incarnationRecord(configuration, leader.member!.raft.id) !== undefined;
+      return other.lists(leader) && isRecorded;
+    }
+    // Of a restored history the checker does not know what it descends from.
+    const isRestored = (each: History): boolean => each.bornId !== each.clusterId;
+    if (isRestored(history.number > own.number ? history : own) || !leader.lists(other))
+      return false;
+    const { voters } = other.member!.raft.configuration;
+    const rivals = this.#site.runs.filter((run) => {
+      const isMet = other.lists(run) && this.#site.areConnected(run.machine, other.machine);
+      return isMet && run.state?.history === history && voters.includes(run.member!.raft.id);
+    });
+    return voters.length === 1 || voters.length - rivals.length < majorityOf(voters.length);
+  }
+
+  #isSurvivor(leader: Run, other: Run): boolean {
+    if (!hasData(other.state) || other.state.history === leader.state!.history) return false;
+    if (!other.state.history.isAt(leader.clusterId) || isOldRelease(other)) return false;
+    return other.lists(leader) && this.#site.areConnected(leader.machine, other.machine);
+  }
+}
+
+function leadsEmptyCluster(run: Run): boolean {
+  const isEmpty = run.state?.history.newest.revision === 1;
+  return isEmpty && run.member!.raft.role === Role.Leader && !isOldRelease(run);
+}
+
+/** A copy has its own clients. A restore leaves behind the histories that began before it. */
+function shareAddresses(one: History, other: History): boolean {
+  const [earlier, later] = one.number < other.number ? [one, other] : [other, one];
+  return !later.isCopy && earlier.isAt(later.clusterId);
+}

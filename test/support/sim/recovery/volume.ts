@@ -1,0 +1,183 @@
+/** A data directory as a physical object, which can be mounted, copied, damaged and destroyed. */
+
+import { Table } from '../../../../include/kvstore.ts';
+import { FaultKind, NodeFault } from '../../../../include/node.ts';
+import { createRandom } from '../../../../src/base/random.ts';
+import { replacedFault } from '../../../../src/node/disk/directory-pin.ts';
+import type {
+  DataDirectory,
+  DataDirectoryOptions,
+} from '../../../../src/node/start/data-directory.ts';
+import { unusableFault } from '../../../../src/node/start/directory-files.ts';
+import type { Identity } from '../../../../src/node/start/identity-file.ts';
+import { createFaultDisk, type FaultDisk } from '../../../../src/sim/disk/fault-disk.ts';
+import { createMemoryLocation, type MemoryLocation } from '../../../../src/sim/disk/memory-base.ts';
+import { SimDirectory } from '../../../../src/sim/disk/sim-directory.ts';
+import { type DiskCondition, noSpace } from '../../../../src/sim/disk/timed-disk.ts';
+import type { State } from './histories.ts';
+import type { UndetectableCase } from './properties.ts';
+
+/** The path at which every machine mounts its volume. */
+export const DATA_DIR = '/data/0';
+
+/** The flushed content of a store. */
+export type Tables = ReturnType<MemoryLocation['save']>;
+
+/** A directory may lack votes or entries that its member has promised to keep. */
+export type MemoryLoss = {
+  readonly kind: 'empty' | 'returned' | 'rolled back' | 'lost WAL';
+  readonly sinceMs: number;
+  /** Set if the manual lists this loss as one that can escape detection. */
+  excuse: UndetectableCase | undefined;
+};
+
+/** What the simulator knows about a volume's content. A copy of the volume inherits it. */
+export type Provenance = {
+  /** The last state that a member reached in it. The flushed store may be at an earlier one. */
+  state: State | undefined;
+  /** The client keys in the synced part of the WAL when its last process ended. */
+  loggedKeys: readonly string[];
+  /** Shared by a volume and all its copies: the last run on any of them. */
+  readonly lineage: { lastRun: number };
+  /** The number of the last run on this volume; 0 if there was none. */
+  lastRun: number;
+  /** Cleared when the member applies an entry that was committed after the loss. */
+  memoryLoss: MemoryLoss | undefined;
+  /** Since when another directory last stood in for this one. */
+  replacedSinceMs: number;
+  isWalDamaged: boolean;
+  /** When a restore filled it; 0 if none did. */
+  restoredMs: number;
+  /** Set from the beginning of a forced start until a start succeeds: the incarnation before. */
+  beforeForce: { readonly incarnation: number | undefined } | undefined;
+};
+
+/** The steps of a process that concern a volume's whereabouts. */
+export type VolumeUser = {
+  /** Returns the volume that DATA_DIR leads to now. */
+  readonly mounted: () => Volume;
+  /** Called with a copy of the volume, before its store is moved aside. */
+  readonly onSetAside: (copy: Volume) => void;
+  readonly onStamped: (volume: Volume) => void;
+};
+
+/** Returns the client keys in a store. */
+export function keysIn(tables: Tables): readonly string[] {
+  return [...tables[Table.Keys]!.pairs.keys()];
+}
+
+/** A data directory and the disk that holds it. */
+export class Volume {
+  readonly disk: FaultDisk;
+  readonly home: MemoryLocation;
+  readonly directory: SimDirectory;
+  readonly condition: DiskCondition = { latencyMs: 1, jitterMs: 2, isFull: false };
+  /** The content of the `identity` file. */
+  identity: Identity | undefined;
+  /** The content of the `timeline` file. */
+  timeline = '';
+  /** Whether the `origin` file names an automatic restore. */
+  isAutoRestored = false;
+  provenance: Provenance = blankProvenance();
+  /** The process that has the store open sets it. */
+  flushDelay: () => Promise<void> = () => Promise.resolve();
+  readonly #seed: number;
+
+  constructor(seed: number) {
+    this.#seed = seed;
+    this.disk = createFaultDisk(createRandom(seed));
+    this.home = createMemoryLocation({ flushDelay: () => this.flushDelay() });
+    this.directory = new SimDirectory(0, this.disk, this.home);
+  }
+
+  /** The client keys in the flushed store. */
+  get storedKeys(): readonly string[] {
+    return keysIn(this.home.save());
+  }
+
+  /** Copies the volume, as a file system snapshot does. */
+  copy(): Volume {
+    const copy = new Volume(this.#seed + 1);
+    copy.load(this);
+    const { memoryLoss } = this.provenance;
+    copy.provenance = { ...this.provenance, memoryLoss: memoryLoss && { ...memoryLoss } };
+    return copy;
+  }
+
+  /** Takes over the files of another volume. */
+  load(other: Volume): void {
+    this.directory.load(other.directory.save());
+    this.identity = other.identity;
+    this.timeline = other.timeline;
+    this.isAutoRestored = other.isAutoRestored;
+  }
+
+  /** Opens the directory. @throws NodeFault DirectoryForeign */
+  open({ clusterId, nodeId, bornId }: DataDirectoryOptions, user: VolumeUser): DataDirectory {
+    let identity = this.identity ?? { clusterId, nodeId, ...(bornId && { bornId }) };
+    if (identity.clusterId !== clusterId || identity.nodeId !== nodeId) {
+      const where = { path: DATA_DIR, remedy: 'use the flags of its first start' };
+      throw new NodeFault(FaultKind.DirectoryForeign, 'the directory is foreign', where);
+    }
+    const opened = this.directory.open();
+    let own = opened.incarnation();
+    const checkWritable = (): void => {
+      directory.checkInPlace();
+      if (this.condition.isFull) throw unusableFault(DATA_DIR, noSpace());
+    };
+    const directory: DataDirectory = {
+      ...opened,
+      bornId: identity.bornId,
+      saveBornId: (saved) => {
+        checkWritable();
+        identity = { ...identity, bornId: saved };
+        if (this.identity !== undefined) this.identity = identity;
+      },
+      checkInPlace: () => {
+        if (user.mounted() !== this) throw replacedFault(DATA_DIR);
+      },
+      incarnation: () => own,
+      // A small file is written by its path, so it lands in whatever is mounted there.
+      saveIncarnation: (saved) => {
+        checkWritable();
+        own = saved;
+        user.mounted().directory.open().saveIncarnation(saved);
+        user.onStamped(user.mounted());
+      },
+      saveConflict: (conflict) => {
+        checkWritable();
+        opened.saveConflict(conflict);
+      },
+      setLogAside: (replacement, wallMs) => {
+        directory.saveIncarnation(replacement);
+        return opened.setLogAside(replacement, wallMs);
+      },
+      confirm: () => {
+        opened.confirm();
+        this.identity = identity;
+      },
+      setAside: (replacement, wallMs) => {
+        checkWritable();
+        user.onSetAside(this.copy());
+        const { lastRun, memoryLoss } = this.provenance;
+        this.provenance = { ...blankProvenance(), lastRun, lineage: { lastRun }, memoryLoss };
+        return opened.setAside(replacement, wallMs);
+      },
+    };
+    return directory;
+  }
+}
+
+function blankProvenance(): Provenance {
+  return {
+    state: undefined,
+    loggedKeys: [],
+    lineage: { lastRun: 0 },
+    lastRun: 0,
+    memoryLoss: undefined,
+    replacedSinceMs: Number.POSITIVE_INFINITY,
+    isWalDamaged: false,
+    restoredMs: 0,
+    beforeForce: undefined,
+  };
+}
