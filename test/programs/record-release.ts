@@ -47,7 +47,7 @@ const release = RELEASE_NAMES.find((name) => name === process.argv[2]);
 if (release === undefined) throw new Error(`give one of ${RELEASE_NAMES.join(', ')}`);
 const hasAuth = release !== '0.1';
 const hasBackups = releasesSince('0.3').includes(release);
-const { directory, program, library } = await unpackRelease(release);
+const { directory, program, library, terminal } = await unpackRelease(release);
 const { connect }: typeof import('../../src/kvorum.ts') = await import(library);
 
 async function run(args: readonly string[], cwd: string): Promise<string> {
@@ -110,7 +110,7 @@ async function writeNewerParts(client: Client): Promise<void> {
 t.setTimeout(900_000);
 
 record('surface.json', async (t) => {
-  const { runCommand } = await import(join(directory, 'test/commands/fake-terminal.ts'));
+  const { runCommand } = await import(terminal);
   const surface = await runningSurface(t, program, {
     directory,
     run: async (args) => (await runCommand(args)).out,

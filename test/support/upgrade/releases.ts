@@ -21,6 +21,8 @@ export type Unpacked = {
   readonly program: string;
   /** Its src/kvorum.ts. */
   readonly library: string;
+  /** Its fake-terminal.ts, which runs its commands in this process. */
+  readonly terminal: string;
 };
 
 /** Skips a test in a shallow clone, in an archive of the source, or without git. */
@@ -45,8 +47,10 @@ export async function unpackRelease(name: ReleaseName): Promise<Unpacked> {
   symlinkSync(join(ROOT, 'node_modules'), join(home, 'node_modules'));
   symlinkSync(join(ROOT, 'build'), join(directory, 'build'));
 
-  const paths = ['src', 'include', 'proto', 'package.json', 'test/commands/fake-terminal.ts'];
-  if (releasesSince('0.5').includes(name)) paths.push('test/wait.ts');
+  const support = releasesSince('0.7').slice(1).includes(name) ? 'test/support' : 'test';
+  const terminal = `${support}/commands/fake-terminal.ts`;
+  const paths = ['src', 'include', 'proto', 'package.json', terminal];
+  if (releasesSince('0.5').includes(name)) paths.push(`${support}/wait.ts`);
   const options = { cwd: ROOT, maxBuffer: 64 * 1024 * 1024 };
   const input = execFileSync('git', ['archive', RELEASES[name].commit, ...paths], options);
   execFileSync('tar', ['-x', '-C', directory], { input });
@@ -54,5 +58,6 @@ export async function unpackRelease(name: ReleaseName): Promise<Unpacked> {
     directory,
     program: await bundleProgram(join(directory, 'bundle'), directory),
     library: join(directory, 'src/kvorum.ts'),
+    terminal: join(directory, terminal),
   };
 }
