@@ -37,7 +37,7 @@ const checks: readonly (readonly [string, (sources: readonly Source[]) => string
   ['every file of src is reachable from an entry point', findUnreachable],
   ['no source uses a banned call', findBans],
   ['file names are kebab-case and not generic', findNames],
-  ['test/ mirrors src/', findStrayTests],
+  ['each suite mirrors src/', findStrayTests],
   ['lines are short', findSizes],
   ['functions are short', findLongFunctions],
   ['no comment marks unfinished work', findPromises],

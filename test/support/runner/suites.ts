@@ -1,36 +1,37 @@
-/** Assigns every test file to exactly one suite. */
+/** Selects and orders test files. A file's suite is its first folder below test/. */
 
 import { globSync } from 'node:fs';
 import { matchesGlob, resolve } from 'node:path';
 
-/** The suite of `make test`: every file that no slow suite claims. */
+/** The suite of `make test`. */
 export const QUICK = 'quick';
 
 /** The longest tests. The selector `slow` leaves them out. */
 export const EXTENDED = 'extended';
 
 /**
- * The slow suites, as patterns below test/ without `.test.ts`. The first match decides. Suites with
- * long files come first, because files are started in this order, after the LONGEST.
+ * The names of all suites. Slow suites with long files come first, because files are started in
+ * this order, after the LONGEST.
  */
-const SLOW: Readonly<Record<string, readonly string[]>> = {
-  extended: ['extended/**/*'],
-  mutations: ['mutations/**/*'],
-  packaging: ['packaging/**/*'],
-  helm: ['helm/**/*'],
-  exhaustive: ['exhaustive/**/*'],
-  kubernetes: ['kubernetes/**/*'],
-  upgrade: ['upgrade/**/*'],
-  backup: ['backup/**/*'],
-  migration: ['migration/**/*'],
-  lifecycle: ['lifecycle/**/*'],
-  browser: ['browser/**/*'],
-  docs: ['docs/**/*'],
-  etcd: ['etcd/**/*'],
-  system: ['system/**/*'],
-  cluster: ['cluster/**/*'],
-  integration: ['integration/**/*'],
-};
+export const SUITES: readonly string[] = [
+  QUICK,
+  EXTENDED,
+  'mutations',
+  'packaging',
+  'helm',
+  'exhaustive',
+  'kubernetes',
+  'upgrade',
+  'backup',
+  'migration',
+  'lifecycle',
+  'browser',
+  'docs',
+  'etcd',
+  'system',
+  'cluster',
+  'integration',
+];
 
 /**
  * The parts of `.ci/run`, as suites and paths. A file belongs to the first part that selects it,
@@ -64,9 +65,6 @@ const BRIDGED = 'test/system/chaos/*.test.ts';
 /** Files that run a container engine. Each has a large CPU weight, so two starve the rest. */
 const ENGINES = 'test/{helm/cluster,kubernetes/kubeadm/*,packaging/docker,extended/**/*}.test.ts';
 
-/** Files of the quick suite that a pattern above would claim: three nodes and a leader kill. */
-const ALWAYS_QUICK = ['test/quick/cluster/leader-kill.test.ts'];
-
 /**
  * V8 flags for the simulator, which discards many buffers per seed. By default these trigger about
  * four full garbage collections per seed. `make sim` passes the same flags.
@@ -76,9 +74,6 @@ const SIMULATOR_FLAGS = [
   '--initial-old-space-size=256',
 ];
 
-/** The names of all suites. */
-export const SUITES: readonly string[] = [QUICK, ...Object.keys(SLOW)];
-
 /** The project's directory; paths of test files are relative to it. */
 export const ROOT = resolve(import.meta.dirname, '../../..');
 
@@ -87,16 +82,9 @@ export function listTestFiles(): string[] {
   return globSync('test/**/*.test.ts', { cwd: ROOT }).sort();
 }
 
-/** Caches `suiteOf`, because `matchesGlob` compiles its pattern at every call. */
-const suites = new Map<string, string>();
-
 /** Returns the suite of a test file. */
 export function suiteOf(path: string): string {
-  if (ALWAYS_QUICK.includes(path)) return QUICK;
-  const matches = (pattern: string): boolean => matchesGlob(path, `test/${pattern}.test.ts`);
-  const suite = suites.get(path) ?? Object.keys(SLOW).find((name) => SLOW[name]!.some(matches));
-  suites.set(path, suite ?? QUICK);
-  return suite ?? QUICK;
+  return path.split('/')[1] ?? '';
 }
 
 /** Returns the files in the order in which to start them. */

@@ -23,7 +23,7 @@ export function findNames(sources: readonly Source[]): string[] {
   });
 }
 
-/** Finds tests of a module in a folder that src/ lacks. Other top folders of test/ span modules. */
+/** Finds tests of a module in a folder that src/ lacks. Other folders of a suite span modules. */
 export function findStrayTests(sources: readonly Source[]): string[] {
   const hasFolder = (folder: string): boolean =>
     sources.some(({ path }) => path.startsWith(`${folder}/`));

@@ -1,6 +1,6 @@
 /** The test runner hides no failure and no skip, and the quick suite needs no external tool. */
 
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, globSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { runFile } from '../../../support/runner/run-file.ts';
@@ -95,6 +95,11 @@ t.test('the suites hold every test file once, and none is empty', async (t) => {
   t.strictSame(SUITES.flatMap((suite) => selectFiles([suite])).sort(), listTestFiles());
   t.strictSame(selectFiles([QUICK, 'slow', EXTENDED]).sort(), listTestFiles());
   t.throws(() => selectFiles(['test/nothing']), /no test matches/);
+});
+
+t.test('a suite has only tests, and other files are in support/ or programs/', async (t) => {
+  const exclude = ['test/support', 'test/programs', '**/*.test.ts'];
+  t.strictSame(globSync('test/**/*.*', { cwd: ROOT, exclude }), []);
 });
 
 t.test(
