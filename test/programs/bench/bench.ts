@@ -1,18 +1,14 @@
 /** The context and helpers that all parts of the benchmark share. */
 
 import { Operation } from '../../support/wire/wire.ts';
-import type { Certificates } from './certificates.ts';
 import type { Cluster } from './cluster.ts';
 import type { Generator } from './generate.ts';
 import type { LoadJob, LoadResult } from './load.ts';
 import type { Options } from './options.ts';
 import type { SystemName } from './wires.ts';
 
-/**
- * A variation of the default cluster: kvorum with etcd gateways, TLS on all connections, an audit
- * log, a single node with a gateway, or a single node that requires client certificates.
- */
-export type Extra = 'gateways' | 'tls' | 'audit' | 'alone' | 'mtls';
+/** A variation of the default cluster: kvorum with etcd gateways, or a single node with one. */
+export type Extra = 'gateways' | 'alone';
 
 /** A run of the benchmark. */
 export type Bench = {
@@ -26,8 +22,6 @@ export type Bench = {
    * @param extra a variation of the default cluster
    */
   readonly startCluster: (system: SystemName, extra?: Extra) => Promise<Cluster>;
-  /** Returns the run's TLS certificates, which the first call creates. */
-  readonly certificates: () => Promise<Certificates>;
   /** Reserves `count` unused key numbers and returns the first. */
   readonly takeKeys: (count: number) => number;
   /** Kills a cluster and removes its data. */
@@ -74,30 +68,9 @@ export async function fill(bench: Bench, cluster: Cluster, keyCount: number): Pr
     const failures = `${result.failedCount} puts failed (${result.lastFailure})`;
     throw new Error(`${cluster.system.name} holds ${found} of ${keyCount} keys; ${failures}`);
   }
-  tellFilled(cluster, keyCount, result);
-  return result;
-}
-
-/** Enlarges the state with pairs that no load uses. Their keys sort after those of `fill`. */
-export async function fillState(bench: Bench, cluster: Cluster): Promise<void> {
-  const { statePairCount: keyCount, stateValueBytes: valueBytes } = bench.options;
-  const firstKey = bench.takeKeys(keyCount);
-  const asked = { operation: Operation.Put, keyCount, firstKey, valueBytes };
-  const result = await askOnceEach(bench, cluster, asked);
-  if (result.failedCount > 0) {
-    throw new Error(`${cluster.system.name} takes no large state: ${result.lastFailure}`);
-  }
-  tellFilled(cluster, keyCount, result);
-}
-
-function tellFilled(cluster: Cluster, keyCount: number, { elapsedMs }: LoadResult): void {
-  const seconds = (elapsedMs / 1_000).toFixed(1);
+  const seconds = (result.elapsedMs / 1_000).toFixed(1);
   progress(`${cluster.system.name}: ${keyCount} keys written in ${seconds} s`);
-}
-
-/** Grants one lease for each of `keyCount` keys. */
-export async function grantLeases(bench: Bench, cluster: Cluster, keyCount: number): Promise<void> {
-  await askAll(bench, cluster, { operation: Operation.LeaseGrant, keyCount, firstKey: 0 });
+  return result;
 }
 
 /**
@@ -109,7 +82,7 @@ export async function askAll(
   bench: Bench,
   cluster: Cluster,
   keys: Pick<LoadJob, 'operation' | 'keyCount' | 'firstKey'>,
-  valueBytes = 0,
+  valueBytes: number,
 ): Promise<void> {
   const result = await askOnceEach(bench, cluster, { ...keys, valueBytes });
   if (result.failedCount === 0) return;
@@ -126,7 +99,6 @@ async function askOnceEach(
   return await bench.generator.run({
     system: cluster.system.name,
     ...asked,
-    caFile: cluster.system.caFile,
     ports: [cluster.ports[leaderSlot]!],
     // The requests in flight on a connection must fit etcd's initial HTTP/2 window.
     ...(asked.valueBytes > SMALL_VALUE_BYTES

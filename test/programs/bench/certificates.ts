@@ -1,9 +1,7 @@
-/** The TLS certificates of a run, and connections that trust them. */
+/** The TLS certificates of a run. */
 
-import { readFileSync, writeFileSync } from 'node:fs';
-import { connect, type OnReadOpts, type Socket } from 'node:net';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { connect as connectTls } from 'node:tls';
 import { createAuthority, issueCertificate } from '../../../src/tls/certificates/issue.ts';
 
 /** Paths of PEM files: the CA certificate, and the certificate and key that all nodes share. */
@@ -32,24 +30,4 @@ export async function makeCertificates(directory: string): Promise<Certificates>
     certFile: write('node.crt', node.certificate),
     keyFile: write('node.key', node.key),
   };
-}
-
-/**
- * Connects to a port on 127.0.0.1, with TLS if a CA file is given.
- *
- * @param protocol the ALPN protocol, which etcd needs for HTTP/2
- * @param opened called when the connection is ready for data
- */
-export function openSocket(
-  port: number,
-  caFile: string | undefined,
-  protocol: 'h2' | undefined,
-  onread: OnReadOpts | undefined,
-  opened: () => void,
-): Socket {
-  const place = { host: '127.0.0.1', port, ...(onread && { onread }) };
-  if (caFile === undefined) return connect({ ...place, noDelay: true }, opened);
-  const ALPNProtocols = protocol === undefined ? [] : [protocol];
-  const socket = connectTls({ ...place, ca: readFileSync(caFile), ALPNProtocols }, opened);
-  return socket.setNoDelay(true);
 }

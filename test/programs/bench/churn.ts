@@ -7,8 +7,7 @@ import { type Bench, progress } from './bench.ts';
 import type { Cluster } from './cluster.ts';
 import { align, headsOf, pair, short, whole } from './columns.ts';
 import { post } from './etcd.ts';
-import { gatewayServes } from './gateways.ts';
-import { buildGenerator, runFlawless } from './go-generator.ts';
+import { buildGenerator, gatewayServes, runFlawless } from './go-generator.ts';
 import { anonMibOfLargest, cpuMicros } from './proc.ts';
 import { inTurn } from './rounds.ts';
 

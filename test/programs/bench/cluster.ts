@@ -27,29 +27,24 @@ export class Cluster {
   readonly system: System;
   /** Additional variables for the nodes that start from now on. */
   environment: NodeJS.ProcessEnv = {};
-  #layout: Layout;
+  readonly layout: Layout;
   readonly #children: (Child | undefined)[] = [];
   #tool: Child | undefined;
 
   private constructor(system: System, layout: Layout) {
     this.system = system;
-    this.#layout = layout;
+    this.layout = layout;
   }
 
   /** Creates a cluster in a new directory under `parent`, without starting it. */
-  static async create(system: System, parent: string, founderCount = 3): Promise<Cluster> {
-    const ports = await freePorts(2 * founderCount);
+  static async create(system: System, parent: string, nodeCount = 3): Promise<Cluster> {
+    const ports = await freePorts(2 * nodeCount);
     const directory = mkdtempSync(join(parent, `${system.name}-`));
-    const peerPorts = ports.slice(0, founderCount);
-    const clientPorts = ports.slice(founderCount);
-    const layout = { directory, peerPorts, clientPorts, founderCount };
+    const peerPorts = ports.slice(0, nodeCount);
+    const clientPorts = ports.slice(nodeCount);
+    const layout = { directory, peerPorts, clientPorts };
     system.prepare(layout);
     return new Cluster(system, layout);
-  }
-
-  /** The directory and ports of the nodes. */
-  get layout(): Layout {
-    return this.#layout;
   }
 
   /** Client ports, by slot. */
@@ -70,29 +65,6 @@ export class Cluster {
   /** Starts all nodes, without waiting. */
   startAll(): void {
     for (let slot = 0; slot < this.ports.length; slot += 1) this.startNode(slot);
-  }
-
-  /** Starts a node that joins the running cluster, without waiting; returns its slot. */
-  async addNode(): Promise<number> {
-    const [peerPort = 0, clientPort = 0] = await freePorts(2);
-    const slot = this.ports.length;
-    const peerPorts = [...this.layout.peerPorts, peerPort];
-    const clientPorts = [...this.ports, clientPort];
-    this.#layout = { ...this.layout, peerPorts, clientPorts };
-    const command = this.system.addMember(this.layout, slot);
-    if (command !== undefined) await this.#runTool(command);
-    this.startNode(slot);
-    return slot;
-  }
-
-  /** Saves a snapshot from one node, deletes it, and returns how long the tool ran. */
-  async backUp(slot: number): Promise<number> {
-    const path = join(this.layout.directory, 'backup');
-    const startedMs = performance.now();
-    await this.#runTool(this.system.saveSnapshot(this.layout, slot, path));
-    const elapsedMs = performance.now() - startedMs;
-    rmSync(path);
-    return elapsedMs;
   }
 
   /** Compacts and waits until the old revisions are physically removed. */

@@ -11,8 +11,8 @@ import { Operation } from '../../support/wire/wire.ts';
 import { type Bench, progress, undisturbed } from './bench.ts';
 import { bulkFill } from './bulk-fill.ts';
 import type { Cluster } from './cluster.ts';
-import { jobOf, perSecond } from './effect.ts';
 import { command, confPath, dataPath } from './kvorum.ts';
+import { jobOf, perSecond } from './leader-load.ts';
 import { memoryOf } from './proc.ts';
 import { inTurn, median } from './rounds.ts';
 

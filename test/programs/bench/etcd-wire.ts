@@ -17,13 +17,12 @@ import {
   h2Frame,
   h2Opening,
 } from '../../support/wire/http2-frames.ts';
-import { findField, PADDED_VARINT_BYTES, writePaddedVarint } from '../../support/wire/protobuf.ts';
+import { findField, writePaddedVarint } from '../../support/wire/protobuf.ts';
 import {
   type Answered,
   KEY_BYTES,
   keyOf,
   keyOffsetsOf,
-  leaseOf,
   Operation,
   patchKey,
   type Wire,
@@ -52,13 +51,6 @@ type Template = {
   readonly dataOffset: number;
   readonly keyOffsets: readonly number[];
 };
-
-/** Operations whose message ends with a lease id. */
-const ENDING_WITH_LEASE: ReadonlySet<Operation> = new Set([
-  Operation.PutLeased,
-  Operation.LeaseGrant,
-  Operation.LeaseGrantBrief,
-]);
 
 /**
  * Creates the client side of one connection.
@@ -127,8 +119,6 @@ class EtcdWire {
     if (this.#operation === Operation.CompareAndSwap) {
       const keyEnd = offset + template.keyOffsets[0]! + KEY_BYTES;
       writePaddedVarint(out, keyEnd + VERSION_TAG_BYTES, version);
-    } else if (ENDING_WITH_LEASE.has(this.#operation)) {
-      writePaddedVarint(out, end - PADDED_VARINT_BYTES, leaseOf(keyNumber));
     }
     const place = placeOf(stream);
     this.#slots[place] = slot;

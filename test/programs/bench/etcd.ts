@@ -1,12 +1,10 @@
 /** Runs real etcd nodes, mostly with default settings, and polls them through the JSON gateway. */
 
 import { spawnSync } from 'node:child_process';
-import { existsSync, readFileSync } from 'node:fs';
-import { request as askPlain } from 'node:http';
-import { request as askSecurely } from 'node:https';
+import { existsSync } from 'node:fs';
+import { request as httpRequest } from 'node:http';
 import { dirname, join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import type { Certificates } from './certificates.ts';
 import {
   COUNT_TIMEOUT_MS,
   type Command,
@@ -42,75 +40,48 @@ export function findEtcds(files: readonly string[]): Installation[] {
   return found.sort((a, b) => b.name.localeCompare(a.name, 'en', { numeric: true }));
 }
 
-/** Returns the benchmark's adapter for an etcd release. With certificates, its nodes use TLS. */
-export function createEtcd({ name, file }: Installation, certificates?: Certificates): System {
-  const caFile = certificates?.caFile;
-  const urlOf = (port: number | undefined): string => {
-    return `${certificates === undefined ? 'http' : 'https'}://127.0.0.1:${port}`;
-  };
+/** Returns the benchmark's adapter for an etcd release. */
+export function createEtcd({ name, file }: Installation): System {
+  const urlOf = (port: number | undefined): string => `http://127.0.0.1:${port}`;
   return {
     name,
-    caFile,
     prepare: () => undefined,
     etcdPorts: ({ clientPorts }) => clientPorts,
 
     command: (layout, slot) => {
       const [peer, client] = [urlOf(layout.peerPorts[slot]), urlOf(layout.clientPorts[slot])];
       const members = layout.peerPorts.map((port, at) => `n${at}=${urlOf(port)}`).join(',');
-      const clusterState = slot < layout.founderCount ? 'new' : 'existing';
       const args = [
         ...['--name', `n${slot}`, '--data-dir', dataDirectory(layout, slot)],
         ...['--listen-peer-urls', peer, '--initial-advertise-peer-urls', peer],
         ...['--listen-client-urls', client, '--advertise-client-urls', client],
-        ...['--initial-cluster', members, '--initial-cluster-state', clusterState],
+        ...['--initial-cluster', members, '--initial-cluster-state', 'new'],
         ...['--quota-backend-bytes', String(QUOTA_BYTES)],
         ...['--logger', 'zap', '--log-outputs', 'stderr'],
-        ...tlsFlags(certificates),
       ];
       // Releases without the v2 API ignore the variable, but would reject the flag.
       return { file, args, env: { ETCD_ENABLE_V2: 'true' } };
     },
 
-    addMember: (layout, slot) => {
-      const words = ['member', 'add', `n${slot}`, `--peer-urls=${urlOf(layout.peerPorts[slot])}`];
-      return etcdctl(file, layout, 0, words);
-    },
-
-    saveSnapshot: (layout, slot, path) => {
-      return etcdctl(file, layout, slot, ['snapshot', 'save', path]);
-    },
-
     compact: (layout, slot, revision) => etcdctl(file, layout, slot, compaction(revision)),
 
     state: async (port) => {
-      const status = await post(port, '/v3/maintenance/status', {}, STATE_TIMEOUT_MS, caFile);
+      const status = await post(port, '/v3/maintenance/status', {}, STATE_TIMEOUT_MS);
       const header = status.header as { member_id: string };
       return {
         isLeader: status.leader === header.member_id,
         hasLeader: status.leader !== undefined && status.leader !== '0',
         appliedIndex: Number(status.raftAppliedIndex ?? 0),
-        isVoter: status.isLearner !== true,
       };
     },
 
     countKeys: async (port) => {
       const everything = Buffer.from([0]).toString('base64');
       const request = { key: everything, range_end: everything, count_only: true };
-      const answer = await post(port, '/v3/kv/range', request, COUNT_TIMEOUT_MS, caFile);
+      const answer = await post(port, '/v3/kv/range', request, COUNT_TIMEOUT_MS);
       return Number(answer.count ?? 0);
     },
   };
-}
-
-function tlsFlags(certificates: Certificates | undefined): string[] {
-  if (certificates === undefined) return [];
-  const { certFile, keyFile, caFile } = certificates;
-  // No --trusted-ca-file, because etcd would then require client certificates.
-  return [
-    ...['--cert-file', certFile, '--key-file', keyFile],
-    ...['--peer-cert-file', certFile, '--peer-key-file', keyFile],
-    ...['--peer-trusted-ca-file', caFile],
-  ];
 }
 
 function dataDirectory(layout: Layout, slot: number): string {
@@ -130,27 +101,19 @@ function etcdctl(file: string, layout: Layout, slot: number, words: readonly str
   return { file: tool, args, env: { ETCDCTL_API: '3' } };
 }
 
-/**
- * Calls a node's JSON gateway.
- *
- * @param caFile the CA that signed the node's certificate, if it uses TLS
- */
+/** Calls a node's JSON gateway. */
 export async function post(
   port: number,
   path: string,
   body: object,
   timeoutMs = STATE_TIMEOUT_MS,
-  caFile?: string,
 ): Promise<Record<string, unknown>> {
   const options = {
     ...{ host: '127.0.0.1', port, path, method: 'POST' },
     signal: AbortSignal.timeout(timeoutMs),
   };
   return await new Promise((resolve, reject) => {
-    const request =
-      caFile === undefined
-        ? askPlain(options)
-        : askSecurely({ ...options, ca: readFileSync(caFile) });
+    const request = httpRequest(options);
     request.on('error', reject);
     request.on('response', (response) => {
       text(response).then((answer) => {

@@ -46,7 +46,6 @@ export type FanOutResult = {
   readonly halfP50Micros: number;
   /** Median and p99 time until the last watcher has the event. */
   readonly lastP50Micros: number;
-  readonly lastP99Micros: number;
   readonly serverCpuMicros: number;
   readonly generatorCpuMicros: number;
   /** Time to create all watches. */
@@ -139,15 +138,11 @@ class FanOut {
   }
 
   /** Returns the measurements since `beginWindow`. */
-  result(): Pick<
-    FanOutResult,
-    'putCount' | 'halfP50Micros' | 'lastP50Micros' | 'lastP99Micros' | 'stillMs'
-  > {
+  result(): Pick<FanOutResult, 'putCount' | 'halfP50Micros' | 'lastP50Micros' | 'stillMs'> {
     return {
       putCount: this.#last.count,
       halfP50Micros: percentileMicros(this.#half, 0.5),
       lastP50Micros: percentileMicros(this.#last, 0.5),
-      lastP99Micros: percentileMicros(this.#last, 0.99),
       stillMs: this.#watchdog.stillMs,
     };
   }

@@ -4,7 +4,6 @@ import { type ChildProcess, fork } from 'node:child_process';
 import type { FanOutJob, FanOutResult } from './fan-out.ts';
 import type { GeneratorJob, GeneratorReply } from './generator.ts';
 import type { LoadJob, LoadResult } from './load.ts';
-import type { NodesJob, NodesResult } from './nodes-load.ts';
 
 /** A running generator process. */
 export class Generator {
@@ -28,19 +27,9 @@ export class Generator {
     return this.#ask<LoadResult>({ kind: 'load', job });
   }
 
-  /** Ends the window of the running load early. */
-  finish(): void {
-    this.#child.send({ kind: 'finish' } satisfies GeneratorJob);
-  }
-
   /** Runs a watch fan-out job. */
   fanOut(job: FanOutJob): Promise<FanOutResult> {
     return this.#ask<FanOutResult>({ kind: 'fan-out', job });
-  }
-
-  /** Runs a job that simulates the nodes of a Kubernetes cluster. */
-  nodes(job: NodesJob): Promise<NodesResult> {
-    return this.#ask<NodesResult>({ kind: 'nodes', job });
   }
 
   /** Kills the process. */

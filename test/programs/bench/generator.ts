@@ -6,15 +6,11 @@
 import { Ballast, tuneV8 } from '../../../src/server/threads/v8-tuning.ts';
 import { type FanOutJob, type FanOutResult, runFanOut } from './fan-out.ts';
 import { type LoadJob, type LoadResult, runLoad } from './load.ts';
-import { type NodesJob, type NodesResult, runNodes } from './nodes-load.ts';
 
 /** A message from the parent. */
 export type GeneratorJob =
   | { readonly kind: 'load'; readonly job: LoadJob }
-  | { readonly kind: 'fan-out'; readonly job: FanOutJob }
-  | { readonly kind: 'nodes'; readonly job: NodesJob }
-  /** Ends the window of the running load early. The reply is that load's result. */
-  | { readonly kind: 'finish' };
+  | { readonly kind: 'fan-out'; readonly job: FanOutJob };
 
 /** A message to the parent. */
 export type GeneratorReply<T> = { readonly result: T } | { readonly error: string };
@@ -22,30 +18,22 @@ export type GeneratorReply<T> = { readonly result: T } | { readonly error: strin
 // Full collections here would be counted as server latency, and a ballast makes them rarer.
 tuneV8(Ballast.Frontend);
 
-let finishing = new AbortController();
-
 process.on('message', (asked: GeneratorJob) => {
-  if (asked.kind === 'finish') return finishing.abort();
-  finishing = new AbortController();
   run(asked).then(
     (result) => reply({ result }),
     (error: unknown) => reply({ error: error instanceof Error ? error.message : String(error) }),
   );
 });
 
-function run(
-  asked: Exclude<GeneratorJob, { readonly kind: 'finish' }>,
-): Promise<LoadResult | FanOutResult | NodesResult> {
+function run(asked: GeneratorJob): Promise<LoadResult | FanOutResult> {
   switch (asked.kind) {
     case 'load':
-      return runLoad(asked.job, finishing.signal);
+      return runLoad(asked.job);
     case 'fan-out':
       return runFanOut(asked.job);
-    case 'nodes':
-      return runNodes(asked.job);
   }
 }
 
-function reply(message: GeneratorReply<LoadResult | FanOutResult | NodesResult>): void {
+function reply(message: GeneratorReply<LoadResult | FanOutResult>): void {
   process.send?.(message);
 }

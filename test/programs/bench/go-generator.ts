@@ -4,17 +4,20 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { KUBERNETES_LEASES_PREFIX } from '../../../include/fairness.ts';
-import { type Bench, progress } from './bench.ts';
+import { buildGo } from '../../support/build-go.ts';
+import { type Bench, progress, sleep } from './bench.ts';
 import type { Cluster } from './cluster.ts';
-import { gatewayServes } from './gateways.ts';
 
 const run = promisify(execFile);
 
-/** Where Debian installs the sources of Go libraries. */
-const GOPATH = process.env.GOPATH ?? '/usr/share/gocode';
-
 /** The store is filled for this many warm-ups. */
 const FILL_WARMUPS = 10;
+
+/** Time allowed for a gateway to start serving. */
+const START_MS = 60_000;
+
+/** Polling interval for that start. */
+const POLL_MS = 300;
 
 /** Clients that repeat one operation. main.go lists the operations. */
 export type GoLoad = {
@@ -24,8 +27,6 @@ export type GoLoad = {
   readonly keyCount?: number;
   readonly valueBytes?: number;
   readonly pauseMs?: number;
-  /** Milliseconds before its first request. */
-  readonly delayMs?: number;
   /** Ends the load after this many operations, if the window lasts that long. */
   readonly operationCount?: number;
 };
@@ -34,7 +35,6 @@ export type GoLoad = {
 export type GoJob = {
   readonly connectionCount: number;
   readonly loads: readonly GoLoad[];
-  readonly niceness?: number;
 };
 
 type Figure = 'count' | 'failedCount' | 'perSecond' | 'p50Ms' | 'p99Ms' | 'stalePercent';
@@ -50,12 +50,6 @@ export const QUIET: readonly GoLoad[] = ['put', 'get', 'keep-alive'].map((op) =>
   return { op, clientCount: 1, prefix: KUBERNETES_LEASES_PREFIX, keyCount: 1, pauseMs: 20 };
 });
 
-/** Builds a program that uses etcd's Go client. */
-export async function buildGo(source: string, program: string): Promise<void> {
-  const env = { ...process.env, GO111MODULE: 'off', GOPATH };
-  await run('go', ['build', '-o', program, source], { env });
-}
-
 /** Returns undefined if Go or etcd's client is missing. */
 export async function buildGenerator({ options, directory }: Bench): Promise<RunGo | undefined> {
   const program = join(directory, 'go-client');
@@ -67,12 +61,12 @@ export async function buildGenerator({ options, directory }: Bench): Promise<Run
     return undefined;
   }
   const { keyCount, valueBytes } = options;
-  return async ({ etcdPorts }, { connectionCount, loads: given, niceness = 0 }, windowMs) => {
+  return async ({ etcdPorts }, { connectionCount, loads: given }, windowMs) => {
     const endpoints = etcdPorts.map((port) => `127.0.0.1:${port}`);
     const loads = given.map((load) => ({ prefix: 'go/', keyCount, valueBytes, ...load }));
     const job = JSON.stringify({ endpoints, connectionCount, windowMs, loads });
     const limits = { timeout: windowMs + 60_000, maxBuffer: 2 ** 28 };
-    return JSON.parse((await run('nice', [`-n${niceness}`, program, job], limits)).stdout);
+    return JSON.parse((await run(program, [job], limits)).stdout);
   };
 }
 
@@ -81,6 +75,16 @@ export async function runFlawless(runGo: RunGo, cluster: Cluster, job: GoJob, ms
   const results = await runGo(cluster, job, ms);
   if (results.every(({ failedCount }) => failedCount === 0)) return results;
   throw new Error(`requests to ${cluster.system.name} failed`);
+}
+
+/** Waits until a gateway responds. It starts later than its node. */
+export async function gatewayServes(port: number): Promise<void> {
+  for (let waitedMs = 0; waitedMs < START_MS; waitedMs += POLL_MS) {
+    const answer = await fetch(`http://127.0.0.1:${port}/version`).catch(() => undefined);
+    if (answer?.ok === true) return;
+    await sleep(POLL_MS);
+  }
+  throw new Error(`no response on port ${port} after ${START_MS / 1_000} s`);
 }
 
 /** Fills a new cluster, and warms its members up. */

@@ -28,16 +28,7 @@ import {
 import { writeReply } from '../../../src/rpc/codecs/reply.ts';
 import { writeRequest } from '../../../src/rpc/codecs/request.ts';
 import { rangeOf } from '../../support/kvstore/store-requests.ts';
-import {
-  keyOf,
-  keyOffsetsOf,
-  LEASE_BRIEF_SECONDS,
-  LEASE_SECONDS,
-  leaseOf,
-  Operation,
-  patchKey,
-  type Wire,
-} from '../../support/wire/wire.ts';
+import { keyOf, keyOffsetsOf, Operation, patchKey, type Wire } from '../../support/wire/wire.ts';
 import { framesOf, helloFrame } from './kvorum-frames.ts';
 
 const TYPE_OFFSET = 4;
@@ -49,7 +40,7 @@ const ID_OFFSET = 6;
  * @param value the value of puts; the reply to a get must be at least this long
  */
 export function createKvorumWire(operation: Operation, value: Buffer): Wire {
-  const { bytes: template, numberOffset } = templateOf(operation, value);
+  const { bytes: template, versionOffset } = templateOf(operation, value);
   const keyOffsets = keyOffsetsOf(template, keyOf(0));
   const isGet = operation === Operation.GetLinearizable || operation === Operation.GetSerializable;
   const replyBytesMin = isGet ? value.length : 0;
@@ -61,10 +52,7 @@ export function createKvorumWire(operation: Operation, value: Buffer): Wire {
     template.copy(out, offset);
     out.writeUInt32BE(slot + 1, offset + ID_OFFSET);
     for (const keyOffset of keyOffsets) patchKey(out, offset + keyOffset, keyNumber);
-    if (numberOffset > 0) {
-      const number = operation === Operation.CompareAndSwap ? version : leaseOf(keyNumber);
-      out.writeUInt32BE(number, offset + numberOffset + 4);
-    }
+    if (versionOffset > 0) out.writeUInt32BE(version, offset + versionOffset + 4);
     return offset + template.length;
   };
 
@@ -108,17 +96,17 @@ export function createKvorumWire(operation: Operation, value: Buffer): Wire {
   };
 }
 
-/** The frame of an operation on key 0, and the offset of its lease id or version. */
-type Template = { readonly bytes: Buffer; readonly numberOffset: number };
+/** The frame of an operation on key 0, and the offset of its version. */
+type Template = { readonly bytes: Buffer; readonly versionOffset: number };
 
 function templateOf(operation: Operation, value: Buffer): Template {
   const frameFor = (number: number): Buffer =>
     framesOf((writer) => writeRequest(writer, 1, requestOf(operation, value, number)));
   const bytes = frameFor(0);
-  return { bytes, numberOffset: counterOffset(bytes, frameFor(1)) };
+  return { bytes, versionOffset: counterOffset(bytes, frameFor(1)) };
 }
 
-/** @param number the lease id, or the version that a compare-and-swap expects */
+/** @param number the version that a compare-and-swap expects */
 function requestOf(operation: Operation, value: Buffer, number: number): Request {
   const key = keyOf(0);
   const put = { key, value, lease: 0n, prevKv: false, ignoreValue: false, ignoreLease: false };
@@ -139,14 +127,6 @@ function requestOf(operation: Operation, value: Buffer, number: number): Request
           failure: [],
         },
       };
-    case Operation.PutLeased:
-      return { type: FrameType.Put, body: { ...put, lease: BigInt(number) } };
-    case Operation.LeaseGrant:
-      return leaseGrant(number, LEASE_SECONDS);
-    case Operation.LeaseGrantBrief:
-      return leaseGrant(number, LEASE_BRIEF_SECONDS);
-    case Operation.KeepAlive:
-      return { type: FrameType.LeaseKeepAlive, body: { id: BigInt(number) } };
     default: {
       const serializable = operation === Operation.GetSerializable;
       return { type: FrameType.Range, body: { ...plainRange(key), serializable } };
@@ -154,27 +134,15 @@ function requestOf(operation: Operation, value: Buffer, number: number): Request
   }
 }
 
-function leaseGrant(number: number, ttlSeconds: number): Request {
-  return { type: FrameType.LeaseGrant, body: { id: BigInt(number), ttlSeconds } };
-}
-
-/**
- * Returns the offset of a reply byte that is 0 on failure: a transaction's `succeeded`, or the last
- * byte of a keep-alive's TTL. Returns 0 if the operation has no such byte.
- */
+/** Returns the offset of `succeeded` in a transaction's reply, or 0 for other operations. */
 function successOffset(operation: Operation): number {
+  if (operation !== Operation.CompareAndSwap) return 0;
   const header = { clusterId: 0n, nodeId: 0, revision: 0, term: 0 };
-  const replyOf = (number: 0 | 1): Reply | undefined => {
-    if (operation === Operation.CompareAndSwap) {
-      return { type: FrameType.Txn, body: { ...header, succeeded: number === 1, results: [] } };
-    }
-    if (operation !== Operation.KeepAlive) return undefined;
-    return { type: FrameType.LeaseKeepAlive, body: { ...header, id: 1n, ttlSeconds: number } };
+  const frameFor = (succeeded: boolean): Buffer => {
+    const reply: Reply = { type: FrameType.Txn, body: { ...header, succeeded, results: [] } };
+    return framesOf((writer) => writeReply(writer, 1, reply));
   };
-  const [failed, succeeded] = [replyOf(0), replyOf(1)];
-  if (failed === undefined || succeeded === undefined) return 0;
-  const bytes = framesOf((writer) => writeReply(writer, 1, failed));
-  const others = framesOf((writer) => writeReply(writer, 1, succeeded));
+  const [bytes, others] = [frameFor(false), frameFor(true)];
   return bytes.findIndex((byte, at) => byte !== others[at]);
 }
 

@@ -1,6 +1,7 @@
 /** Runs kvorum nodes with default settings and polls them over the native protocol. */
 
 import { writeFileSync } from 'node:fs';
+import { connect } from 'node:net';
 import { join } from 'node:path';
 import { KUBERNETES_LEASES_PREFIX } from '../../../include/fairness.ts';
 import { FROM_KEY } from '../../../include/kvstore.ts';
@@ -16,7 +17,6 @@ import { decodeError } from '../../../src/rpc/codecs/connection.ts';
 import { decodeReply } from '../../../src/rpc/codecs/reply.ts';
 import { writeRequest } from '../../../src/rpc/codecs/request.ts';
 import { NODE_FLAGS } from '../../../src/server/threads/v8-tuning.ts';
-import { type Certificates, openSocket } from './certificates.ts';
 import { framesOf, helloFrame } from './kvorum-frames.ts';
 import { plainRange } from './kvorum-wire.ts';
 import {
@@ -42,19 +42,12 @@ export type KvorumOptions = {
   readonly profileDirectory: string | undefined;
   /** Whether the nodes serve etcd's API. */
   readonly hasGateways: boolean;
-  /** Whether each node writes an audit log. */
-  readonly isAudited: boolean;
-  /** If set, the nodes use TLS for both clients and peers. */
-  readonly certificates?: Certificates | undefined;
 };
 
 /** Returns the benchmark's adapter for kvorum. */
 export function createKvorum(options: KvorumOptions): System {
-  const { certificates } = options;
-  const caFile = certificates?.caFile;
   return {
     name: options.name,
-    caFile,
 
     prepare: (layout) => {
       const lines = layout.clientPorts.map((port, slot) => {
@@ -67,28 +60,16 @@ export function createKvorum(options: KvorumOptions): System {
     etcdPorts: ({ peerPorts }) => peerPorts,
 
     command: (layout, slot) => {
-      const identity =
-        slot < layout.founderCount
-          ? ['--id', String(slot), '--conf', confPath(layout)]
-          : ['--join', endpointOf(layout, 0), '--listen', endpointOf(layout, slot)];
-      const dataDirectory = dataPath(layout, slot);
-      const data = ['--data-dir', dataDirectory];
+      const identity = ['--id', String(slot), '--conf', confPath(layout)];
+      const data = ['--data-dir', dataPath(layout, slot)];
       // As under `kvorum etcd`. A baseline may not know the flag.
       const protect =
         options.name === 'kvorum' ? ['--protected-prefixes', KUBERNETES_LEASES_PREFIX] : [];
-      const audit = options.isAudited ? ['--audit-log', `${dataDirectory}.audit`] : [];
       return command(
         options,
-        ['serve', ...identity, ...data, ...audit, ...protect, ...tlsFlags(certificates)],
+        ['serve', ...identity, ...data, ...protect],
         profileFlags(options, slot),
       );
-    },
-
-    addMember: () => undefined,
-
-    saveSnapshot: (layout, slot, path) => {
-      const words = ['--endpoints', endpointOf(layout, slot), 'snapshot', 'save', path];
-      return command(options, words, []);
     },
 
     compact: (layout, slot, revision) => {
@@ -97,28 +78,21 @@ export function createKvorum(options: KvorumOptions): System {
     },
 
     state: async (port) => {
-      const { body: status } = await ask(port, caFile, { type: FrameType.Status });
+      const { body: status } = await ask(port, { type: FrameType.Status });
       return {
         isLeader: status.role === Role.Leader,
         hasLeader: status.leader !== NO_NODE,
         appliedIndex: status.appliedIndex,
-        isVoter: !status.isLearner,
       };
     },
 
     countKeys: async (port) => {
       const range = { ...plainRange(FROM_KEY), rangeEnd: FROM_KEY, countOnly: true };
       const request = { type: FrameType.Range, body: range } as const;
-      const { body: answer } = await ask(port, caFile, request, COUNT_TIMEOUT_MS);
+      const { body: answer } = await ask(port, request, COUNT_TIMEOUT_MS);
       return answer.count;
     },
   };
-}
-
-function tlsFlags(certificates: Certificates | undefined): string[] {
-  if (certificates === undefined) return [];
-  const { certFile, keyFile, caFile } = certificates;
-  return ['--cert-file', certFile, '--key-file', keyFile, '--trusted-ca-file', caFile];
 }
 
 /** Returns the path of a cluster's nodes.conf. */
@@ -130,8 +104,11 @@ function endpointOf(layout: Layout, slot: number): string {
   return `127.0.0.1:${layout.clientPorts[slot]}`;
 }
 
-/** @param nodeFlags flags for node; unused if a binary is run */
-/** Returns the command that runs kvorum with these arguments. */
+/**
+ * Returns the command that runs kvorum with these arguments.
+ *
+ * @param nodeFlags flags for node; unused if a binary is run
+ */
 export function command(
   { binary }: Pick<KvorumOptions, 'binary'>,
   args: string[],
@@ -150,14 +127,13 @@ function profileFlags(options: KvorumOptions, slot: number): string[] {
 /** Sends one request on a new connection. */
 function ask<R extends Extract<Request, { type: Reply['type'] }>>(
   port: number,
-  caFile: string | undefined,
   request: R,
   timeoutMs = STATE_TIMEOUT_MS,
 ): Promise<Extract<Reply, { type: R['type'] }>> {
   const asked = framesOf((writer) => writeRequest(writer, 1, request));
   const type: R['type'] = request.type;
   return new Promise((resolve, reject) => {
-    const socket = openSocket(port, caFile, undefined, undefined, () => {
+    const socket = connect({ host: '127.0.0.1', port, noDelay: true }, () => {
       socket.write(Buffer.concat([helloFrame(), asked]));
     });
     let bytes: Buffer = Buffer.alloc(0);

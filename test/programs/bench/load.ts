@@ -10,15 +10,14 @@
  * stall.
  */
 
-import type { Socket } from 'node:net';
+import { connect, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createRandom, type Random } from '../../../src/base/random.ts';
 import { Operation, type Wire } from '../../support/wire/wire.ts';
-import { openSocket } from './certificates.ts';
 import { createHistogram, type Histogram, percentileMicros, record } from './histogram.ts';
 import { cpuMicros } from './proc.ts';
 import { Ticker } from './ticker.ts';
-import { createWire, isKvorum, type SystemName } from './wires.ts';
+import { createWire, type SystemName } from './wires.ts';
 
 /** Interval of the watchdog. */
 const TICK_MS = 250;
@@ -51,8 +50,6 @@ export type LoadJob = {
   /** For compare-and-swap, none of the keys may exist yet. */
   readonly firstKey: number;
   readonly valueBytes: number;
-  /** The CA that signed the servers' certificates. Without it, connections are plaintext. */
-  readonly caFile?: string | undefined;
   readonly warmupMs: number;
   /** Length of the measured window. 0 requests every key exactly once, in scattered order. */
   readonly windowMs: number;
@@ -114,10 +111,9 @@ type Load = {
 /**
  * Runs a job to completion.
  *
- * @param signal ends the measured window early
  * @throws Error if a server is unreachable, violates the protocol or stops responding
  */
-export async function runLoad(job: LoadJob, signal: AbortSignal): Promise<LoadResult> {
+export async function runLoad(job: LoadJob): Promise<LoadResult> {
   const load = createLoad(job);
   const drained = new Promise<void>((resolve, reject) => {
     load.settle = (error) => (error === undefined ? resolve() : reject(error));
@@ -129,7 +125,7 @@ export async function runLoad(job: LoadJob, signal: AbortSignal): Promise<LoadRe
   });
   try {
     await Promise.race([openAll(load), drained]);
-    return await orFailure(measure(load, drained, watchdog, signal), drained);
+    return await orFailure(measure(load, drained, watchdog), drained);
   } finally {
     watchdog.stop();
     for (const connection of load.connections) connection.socket.destroy();
@@ -151,12 +147,7 @@ function orFailure(result: Promise<LoadResult>, drained: Promise<void>): Promise
   });
 }
 
-async function measure(
-  load: Load,
-  drained: Promise<void>,
-  watchdog: Ticker,
-  signal: AbortSignal,
-): Promise<LoadResult> {
+async function measure(load: Load, drained: Promise<void>, watchdog: Ticker): Promise<LoadResult> {
   const { job } = load;
   if (job.windowMs === 0) beginWindow(load);
   for (const connection of load.connections) startConnection(load, connection);
@@ -169,7 +160,7 @@ async function measure(
   const ownStart = process.cpuUsage();
 
   if (job.windowMs === 0) await drained;
-  else await sleep(job.windowMs, undefined, { signal }).catch(ignoreAbort);
+  else await sleep(job.windowMs);
 
   const own = process.cpuUsage(ownStart);
   const serverCpuMicros = cpuMicros(job.serverPids) - serverStart;
@@ -250,8 +241,7 @@ function openConnection(
         return true;
       },
     };
-    const protocol = isKvorum(job.system) ? undefined : 'h2';
-    const socket = openSocket(port, job.caFile, protocol, onread, () => {
+    const socket = connect({ host: '127.0.0.1', port, noDelay: true, onread }, () => {
       socket.write(wire.opening);
       resolve(connection);
     });
@@ -368,8 +358,4 @@ function flush(load: Load, connection: Connection, end: number): void {
   connection.socket.write(connection.out.subarray(0, end));
   // The socket still needs the buffer if the kernel did not accept all of it.
   if (connection.socket.writableLength > 0) connection.out = allocateOut(load.job, connection.wire);
-}
-
-function ignoreAbort(error: unknown): void {
-  if (!(error instanceof Error && error.name === 'AbortError')) throw error;
 }

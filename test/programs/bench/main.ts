@@ -8,63 +8,35 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { cpus, loadavg, totalmem } from 'node:os';
 import { join } from 'node:path';
-import { measureBackup } from './backup.ts';
 import { type Bench, type Extra, progress } from './bench.ts';
-import { type Certificates, makeCertificates } from './certificates.ts';
 import { measureChurn } from './churn.ts';
 import { Cluster } from './cluster.ts';
 import { measureBackupCost, measureBackupMemory } from './continuous-backup.ts';
 import { measureDefragment } from './defragment.ts';
 import { createEtcd } from './etcd.ts';
 import { measureFailover } from './failover.ts';
-import { measureGateways } from './gateways.ts';
 import { Generator } from './generate.ts';
 import { measureGoClient } from './go-client.ts';
-import { measureJoin } from './join.ts';
-import { leasesWorkload, measureKubernetes, NODES_WORKLOAD } from './kubernetes.ts';
 import { createKvorum } from './kvorum.ts';
-import { measureLarge } from './large.ts';
-import { measureManyLeases } from './many-leases.ts';
 import { measureManyWatches } from './many-watches.ts';
 import { measureMigration } from './migration.ts';
-import { measureNoisy } from './noisy.ts';
 import { type Options, type Part, readOptions, USAGE } from './options.ts';
-import { measureRangeStream } from './range-stream.ts';
-import { measureRemoval } from './removal.ts';
 import { measureRestart } from './restart.ts';
-import { measureRolling } from './rolling.ts';
-import { crowdTable, largeTable } from './scale-table.ts';
 import { measureScattered, scatteredTable } from './scattered.ts';
-import { measureSecured } from './secured.ts';
-import { measureShapes } from './shapes.ts';
 import type { System } from './system.ts';
-import {
-  defragmentTable,
-  eventsTable,
-  gatewaysTable,
-  removalTable,
-  securedTable,
-  throughputTable,
-  upkeepTable,
-  watchersTable,
-} from './table.ts';
+import { defragmentTable, eventsTable, throughputTable, v2Table, watchesTable } from './table.ts';
 import { measureThroughput } from './throughput.ts';
-import { createMutualTls, measureTlsBurst } from './tls-burst.ts';
-import { measureWatchers } from './watchers.ts';
+import { measureV2 } from './v2.ts';
 import type { SystemName } from './wires.ts';
 
 const GIB = 1024 ** 3;
 
-/** The parts that make up the throughput table and the gateway table. */
-const THROUGHPUT_PARTS = ['puts', 'txns', 'keepalives', 'gets'] as const;
-const GATEWAY_PARTS = ['grpc', 'lists', 'json', 'v2'] as const;
+/** The parts that make up the throughput table. */
+const THROUGHPUT_PARTS = ['puts', 'txns', 'gets'] as const;
 
 /** The cluster variation that each event measurement needs. */
 const EXTRAS: Partial<Record<Part, Extra>> = {
-  removal: 'gateways',
   'many-watches': 'alone',
-  'many-leases': 'gateways',
-  large: 'alone',
   scattered: 'alone',
   defragment: 'alone',
 };
@@ -84,22 +56,17 @@ async function run(options: Options): Promise<void> {
   const running = new Set<Cluster>();
   const generator = new Generator();
   let freshKey = FRESH_KEYS_FROM;
-  let certificates: Certificates | undefined;
   const bench: Bench = {
     options,
     generator,
     directory,
-    certificates: async () => {
-      certificates ??= await makeCertificates(directory);
-      return certificates;
-    },
     takeKeys: (count) => {
       freshKey += count;
       return freshKey - count;
     },
     startCluster: async (name, extra) => {
-      const system = await createSystem(bench, name, extra);
-      const nodeCount = extra === 'alone' || extra === 'mtls' ? 1 : 3;
+      const system = createSystem(options, name, extra);
+      const nodeCount = extra === 'alone' ? 1 : 3;
       const cluster = await Cluster.create(system, directory, nodeCount);
       running.add(cluster);
       cluster.startAll();
@@ -132,19 +99,14 @@ async function run(options: Options): Promise<void> {
   }
 }
 
-async function createSystem(bench: Bench, name: SystemName, extra?: Extra): Promise<System> {
-  const { options } = bench;
-  if (extra === 'mtls') return createMutualTls(name, options, await bench.certificates());
-  const certificates = extra === 'tls' ? await bench.certificates() : undefined;
+function createSystem(options: Options, name: SystemName, extra?: Extra): System {
   const etcd = options.etcds.find((each) => each.name === name);
-  if (etcd !== undefined) return createEtcd(etcd, certificates);
+  if (etcd !== undefined) return createEtcd(etcd);
   return createKvorum({
     ...options,
     name,
     binary: name === 'baseline' ? options.baseline : options.binary,
-    hasGateways: extra === 'gateways' || extra === 'alone',
-    isAudited: extra === 'audit',
-    certificates,
+    hasGateways: extra !== undefined,
   });
 }
 
@@ -165,45 +127,22 @@ async function measureLines(bench: Bench): Promise<void> {
   if (THROUGHPUT_PARTS.some((part) => parts.has(part))) {
     console.log(throughputTable(await measureThroughput(bench)));
   }
-  if (parts.has('shapes')) console.log(throughputTable(await measureShapes(bench)));
-  if (parts.has('tls')) console.log(securedTable(await measureSecured(bench)));
-  if (parts.has('tls-burst')) console.log(await measureTlsBurst(bench));
-  if (parts.has('watches')) console.log(watchersTable(await measureWatchers(bench)));
   if (parts.has('go-client')) await measureGoClient(bench);
   if (parts.has('churn')) console.log(await measureChurn(bench));
-  if (parts.has('range-stream')) console.log(await measureRangeStream(bench));
-  if (parts.has('noisy')) console.log(await measureNoisy(bench));
-  if (GATEWAY_PARTS.some((part) => parts.has(part))) {
-    console.log(gatewaysTable(await measureGateways(bench)));
-  }
-  if (parts.has('kubernetes')) console.log(await measureKubernetes(bench, NODES_WORKLOAD));
-  if (parts.has('kubernetes-leases')) {
-    console.log(await measureKubernetes(bench, leasesWorkload(options.leaseObjectCount)));
-  }
+  if (parts.has('v2')) console.log(v2Table(await measureV2(bench)));
 }
 
 async function measureEvents(bench: Bench): Promise<void> {
   const { options } = bench;
   const failovers = await measureEvent(bench, 'failover', measureFailover);
   const restarts = await measureEvent(bench, 'restart', measureRestart);
-  const rollings = await measureEvent(bench, 'rolling', measureRolling);
-  const joins = await measureEvent(bench, 'join', measureJoin);
-  const backups = await measureEvent(bench, 'backup', measureBackup);
-  const removals = await measureEvent(bench, 'removal', measureRemoval);
   const watches = await measureEvent(bench, 'many-watches', measureManyWatches);
-  const leases = await measureEvent(bench, 'many-leases', measureManyLeases);
-  const larges = await measureEvent(bench, 'large', measureLarge);
   const scattered = await measureEvent(bench, 'scattered', measureScattered);
   const defragmentations = await measureEvent(bench, 'defragment', measureDefragment);
   if (failovers.size + restarts.size > 0) {
     console.log(eventsTable(failovers, restarts, options.restartKeyCount));
   }
-  if (rollings.size + joins.size + backups.size > 0) {
-    console.log(upkeepTable({ rollings, joins, backups }, options));
-  }
-  if (removals.size > 0) console.log(removalTable(removals, options.restartKeyCount));
-  if (watches.size + leases.size > 0) console.log(crowdTable(watches, leases, options));
-  if (larges.size > 0) console.log(largeTable(larges, options.largeKeyCount));
+  if (watches.size > 0) console.log(watchesTable(watches, options.manyWatchesCount));
   if (scattered.size > 0) console.log(scatteredTable(scattered, options.scatteredKeyCount));
   if (defragmentations.size > 0) console.log(defragmentTable(defragmentations));
 }

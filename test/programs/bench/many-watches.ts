@@ -6,7 +6,7 @@
 import { type Bench, progress, sleep } from './bench.ts';
 import type { Cluster } from './cluster.ts';
 import type { FanOutResult } from './fan-out.ts';
-import { gatewayServes } from './gateways.ts';
+import { gatewayServes } from './go-generator.ts';
 import { isKvorum } from './wires.ts';
 
 /** The create requests of one connection must fit etcd's initial HTTP/2 window. */

@@ -9,31 +9,13 @@ import type { SystemName } from './wires.ts';
 export const PARTS = [
   'puts',
   'txns',
-  'keepalives',
   'gets',
-  'tls',
-  'tls-burst',
-  'watches',
   'go-client',
   'churn',
-  'range-stream',
-  'noisy',
-  'grpc',
-  'lists',
-  'json',
   'v2',
-  'kubernetes',
   'failover',
   'restart',
-  'rolling',
-  'join',
-  'backup',
-  'removal',
-  'shapes',
-  'kubernetes-leases',
   'many-watches',
-  'many-leases',
-  'large',
   'scattered',
   'defragment',
   'continuous-backup',
@@ -45,11 +27,7 @@ export type Part = (typeof PARTS)[number];
 
 /** Parts that run only if selected, because they need too much time or disk space. */
 const ASKED_PARTS: ReadonlySet<Part> = new Set([
-  'shapes',
-  'kubernetes-leases',
   'many-watches',
-  'many-leases',
-  'large',
   'scattered',
   'continuous-backup',
   'backup-memory',
@@ -63,11 +41,12 @@ const DEFAULT_PARTS = PARTS.filter((part) => !ASKED_PARTS.has(part));
 export const USAGE = `usage: node test/programs/bench/main.ts [options]
 
   --quick               Use short windows, fewer rounds and less data, for development
-  --only=PART,...       Parts to run (default: all but the last ten):
-                        ${PARTS.join(', ')}
+  --only=PART,...       Parts to run (default: those of the first line):
+                        ${DEFAULT_PARTS.join(', ')},
+                        ${[...ASKED_PARTS].join(', ')}
   --system=NAME         System to measure: kvorum, etcd or both (default: both)
   --etcd=PATH,...       etcd executables to compare with, one column each (default: etcd on PATH)
-  --keys=COUNT          Keys for large (2.5 kB each) and backup-memory (default: 10000000),
+  --keys=COUNT          Keys for backup-memory (default: 10000000),
                         and for scattered (default: 3000000)
   --binary=PATH         Measure this kvorum binary instead of running src/main.ts with node
   --baseline=PATH       Also measure this kvorum binary, interleaved, in its own column
@@ -95,17 +74,10 @@ export type Options = {
   readonly churnClientCount: number;
   readonly failoverRounds: number;
   readonly restartRounds: number;
-  /** Number of keys for the parts `restart` and `removal`. */
+  /** Number of keys for the part `restart`. */
   readonly restartKeyCount: number;
-  /** Number of extra pairs that enlarge the state for the parts `join` and `backup`. */
-  readonly statePairCount: number;
-  /** Value size of those extra pairs. */
-  readonly stateValueBytes: number;
-  /** Number of Kubernetes Lease objects for the part `kubernetes-leases`. */
-  readonly leaseObjectCount: number;
   readonly manyWatchesCount: number;
-  readonly manyLeasesCount: number;
-  /** Number of keys for the parts `large` and `backup-memory`. */
+  /** Number of keys for the part `backup-memory`. */
   readonly largeKeyCount: number;
   readonly scatteredKeyCount: number;
   /** Bytes in use in kvorum's store for the part `defragment`. */
@@ -160,11 +132,7 @@ export function readOptions(args: string[]): Options | undefined {
     failoverRounds: quick ? 3 : 10,
     restartRounds: quick ? 1 : 3,
     restartKeyCount: quick ? 100_000 : 1_000_000,
-    statePairCount: quick ? 25_600 : 262_144,
-    stateValueBytes: 4_096,
-    leaseObjectCount: quick ? 100_000 : 1_050_000,
     manyWatchesCount: quick ? 100_000 : 1_000_000,
-    manyLeasesCount: quick ? 90_000 : 900_000,
     defragmentBytes: quick ? 100e6 : 2e9,
     scatteredKeyCount: readCount('keys', values.keys ?? (quick ? '300000' : '3000000')),
     largeKeyCount: readCount('keys', values.keys ?? (quick ? '1000000' : '10000000')),

@@ -5,7 +5,7 @@
  * databases, executables), which the kernel can drop under memory pressure.
  */
 
-import { readdirSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 
 /** Length of a clock tick in /proc/PID/stat. USER_HZ is 100 on Linux. */
 const TICK_MICROS = 10_000;
@@ -27,18 +27,6 @@ export function cpuMicros(pids: readonly number[]): number {
     ticks += Number(fields[11]) + Number(fields[12]);
   }
   return ticks * TICK_MICROS;
-}
-
-/** Returns a process's CPU time so far in microseconds, summed by thread name. */
-export function cpuMicrosByThread(pid: number): Record<string, number> {
-  const micros: Record<string, number> = {};
-  for (const thread of readdirSync(`/proc/${pid}/task`)) {
-    const read = (file: string): string =>
-      readFileSync(`/proc/${pid}/task/${thread}/${file}`, 'utf8');
-    const name = read('comm').trim();
-    micros[name] = (micros[name] ?? 0) + Number.parseInt(read('schedstat'), 10) / 1_000;
-  }
-  return micros;
 }
 
 /** Returns a process's current resident memory. */

@@ -55,11 +55,7 @@ export async function measureRestart(bench: Bench, cluster: Cluster): Promise<Re
 }
 
 /** Returns the time at which a read first succeeded on any node. */
-export async function untilServed(
-  bench: Bench,
-  cluster: Cluster,
-  keyCount: number,
-): Promise<number> {
+async function untilServed(bench: Bench, cluster: Cluster, keyCount: number): Promise<number> {
   let servedMs = Number.NaN;
   const { name } = cluster.system;
   const { valueBytes } = bench.options;

@@ -8,7 +8,7 @@ import { type Bench, fill, progress } from './bench.ts';
 import { bulkFill } from './bulk-fill.ts';
 import type { Cluster } from './cluster.ts';
 import { align, headsOf, pair, type Results, short, whole } from './columns.ts';
-import { jobOf, perSecond, summaryOf } from './effect.ts';
+import { jobOf, perSecond, summaryOf } from './leader-load.ts';
 import type { LoadResult } from './load.ts';
 import { memoryOfLargest } from './proc.ts';
 import { isKvorum } from './wires.ts';

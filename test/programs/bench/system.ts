@@ -10,8 +10,6 @@ export type Layout = {
   readonly peerPorts: readonly number[];
   /** Client ports, by slot. */
   readonly clientPorts: readonly number[];
-  /** Number of initial members. Nodes in higher slots join later. */
-  readonly founderCount: number;
 };
 
 /** The command that starts a node or a tool. */
@@ -27,22 +25,14 @@ export type NodeState = {
   /** Whether the node knows a leader, which may be itself. */
   readonly hasLeader: boolean;
   readonly appliedIndex: number;
-  /** False for a learner. */
-  readonly isVoter: boolean;
 };
 
 /** One of the compared systems. */
 export type System = {
   readonly name: SystemName;
-  /** The CA that signed the nodes' certificates, or undefined without TLS. */
-  readonly caFile: string | undefined;
   /** Writes the files that all nodes share. Called once, before the first start. */
   readonly prepare: (layout: Layout) => void;
   readonly command: (layout: Layout, slot: number) => Command;
-  /** Returns the command that adds a member, or undefined if a new node adds itself. */
-  readonly addMember: (layout: Layout, slot: number) => Command | undefined;
-  /** Returns the command that saves a snapshot from one node. */
-  readonly saveSnapshot: (layout: Layout, slot: number, path: string) => Command;
   /** Returns the command that compacts to a revision and waits for the physical removal. */
   readonly compact: (layout: Layout, slot: number, revision: number) => Command;
   /** Returns the ports that serve etcd's API, by slot, if the cluster has them. */

@@ -1,6 +1,5 @@
 /** Formats the results as text tables. */
 
-import type { Backup } from './backup.ts';
 import {
   align,
   etcdsOf,
@@ -13,19 +12,14 @@ import {
   whole,
 } from './columns.ts';
 import { DEFRAGMENT_TARGET_MS, type Defragmentation } from './defragment.ts';
-import { CLIENTS, type Effect, perSecond } from './effect.ts';
 import type { Failover } from './failover.ts';
-import type { GatewayCell, GatewayRow } from './gateways.ts';
-import type { LoadResult } from './load.ts';
-import type { Options } from './options.ts';
+import type { FanOutResult } from './fan-out.ts';
+import type { ManyWatches } from './many-watches.ts';
 import type { Memory } from './proc.ts';
-import type { PairTimes, Removal } from './removal.ts';
 import type { Restart } from './restart.ts';
-import { type Rolling, WRITERS } from './rolling.ts';
 import { median } from './rounds.ts';
-import { SECURED, type SecuredRow } from './secured.ts';
 import type { Cell, Row, Throughput } from './throughput.ts';
-import { WATCHERS, type Watching } from './watchers.ts';
+import type { V2Cell, V2Row } from './v2.ts';
 import type { SystemName } from './wires.ts';
 
 const MIB = 1024 * 1024;
@@ -72,47 +66,14 @@ the nodes. Idle nodes, all three: ${idle.join(', ')} of a core.
 `;
 }
 
-/** Formats the results for TLS and the audit log. */
-export function securedTable(rows: readonly SecuredRow[]): string {
-  const systems = SECURED.map(({ title }) => title);
-  const others = systems.slice(1).map(() => '');
-  const ratios = ['TLS / plain', 'audited / plain', 'kvorum / etcd'];
-  const titles = ['', 'ops/s', ...others, 'server us/op', ...others, ...ratios];
-  const heads = ['', ...systems, ...systems, ...ratios.map(() => 'us/op')];
-  const lines = rows.map(({ label, cells }) => {
-    const costs = systems.map((title) => cells.get(title)?.serverCpuMicros ?? []);
-    const rates = systems.map((title) => whole(median(cells.get(title)?.perSecond ?? [])));
-    const [plain, secured, audited, theirs] = costs;
-    const compared = [ratio(secured, plain), ratio(audited, plain), ratio(secured, theirs)];
-    return [label, ...rates, ...costs.map(median).map(short), ...compared];
-  });
-  return `${align([titles, heads, ...lines])}TLS 1.3 for clients and between nodes\n`;
-}
-
-/** Formats the watch fan-out results. */
-export function watchersTable(cells: ReadonlyMap<SystemName, Watching>): string {
-  const rows = [headsOf(cells)];
-  const add = (label: string, value: (cell: Watching) => Figure): void => {
-    rows.push(pair(label, cells, value, short));
-  };
-  const watchers = `${WATCHERS.toLocaleString('en')} watchers of a key`;
-  add(`${watchers}, put to half of them told, p50 ms`, (cell) => inMs(cell.halfP50Micros));
-  add(`${watchers}, put to the last of them told, p50 ms`, (cell) => inMs(cell.lastP50Micros));
-  add(`${watchers}, put to the last of them told, p99 ms`, (cell) => inMs(cell.lastP99Micros));
-  add(`${watchers}, events/s`, (cell) => cell.eventsPerSecond);
-  add(`${watchers}, server us/event`, (cell) => cell.serverCpuMicros);
-  const placed = [...cells].map(([name, cell]) => `${name} ${cell.placement}`);
-  return `${align(rows)}watchers at: ${placed.join(', ')}\n`;
-}
-
-/** Formats the results for etcd's APIs. */
-export function gatewaysTable(rows: readonly GatewayRow[]): string {
+/** Formats the results for etcd's v2 API. */
+export function v2Table(rows: readonly V2Row[]): string {
   const columns = headsOf(rows[0]?.cells).slice(1);
   const others = columns.slice(1).map(() => '');
   const titles = ['', 'ops/s', ...others, 'server us/op', ...others, 'client us/op', ...others];
   const heads = ['', ...columns, ...columns, ...columns];
   const lines = rows.map(({ label, cells }) => {
-    const of = (figure: keyof GatewayCell) => (windows) => windows.map((cell) => cell[figure]);
+    const of = (figure: keyof V2Cell) => (windows) => windows.map((cell) => cell[figure]);
     const perSecond = pair(label, cells, of('perSecond'), whole);
     const cost = pair(label, cells, of('serverCpuMicros'), short);
     const client = pair(label, cells, of('clientCpuMicros'), short);
@@ -153,86 +114,23 @@ export function eventsTable(
   return align(rows);
 }
 
-/** The results of maintenance operations. */
-export type Upkeep = {
-  readonly rollings: ReadonlyMap<SystemName, Rolling>;
-  readonly joins: ReadonlyMap<SystemName, Effect>;
-  readonly backups: ReadonlyMap<SystemName, Backup>;
-};
-
-/** Formats the results for rolling restarts, adding a member and backups. */
-export function upkeepTable({ rollings, joins, backups }: Upkeep, options: Options): string {
-  const rows = [headsOf([rollings, joins, backups].find(({ size }) => size > 0))];
-  const add = <T>(
-    results: ReadonlyMap<SystemName, T>,
-    label: string,
-    value: (result: T) => number,
-    text = short,
-  ): void => {
-    if (results.size > 0) rows.push(pair(label, results, value, text));
+/** Formats the results of `many-watches`. */
+export function watchesTable(watches: ReadonlyMap<SystemName, ManyWatches>, count: number): string {
+  const rows = [headsOf(watches)];
+  const addWatches = (by: string, of: (result: ManyWatches) => FanOutResult): void => {
+    const add = (label: string, value: (result: FanOutResult) => number): void => {
+      rows.push(pair(label, watches, (result) => value(of(result)), short));
+    };
+    const what = `${count.toLocaleString('en')} watches of a key at one node, by ${by}`;
+    add(`${what}: bytes each`, ({ openedBytes }) => openedBytes / count);
+    add('  until all are open, s', ({ openMs }) => openMs / 1_000);
+    add('  put until half of them have its event, s', ({ halfP50Micros }) => halfP50Micros / 1e6);
+    add('  put until all have its event, s', ({ lastP50Micros }) => lastP50Micros / 1e6);
+    add('  server us/event', (result) => result.serverCpuMicros / (result.putCount * count));
   };
-  const addEffect = <T>(
-    results: ReadonlyMap<SystemName, T>,
-    what: string,
-    asked: string,
-    effect: (result: T) => Effect,
-  ): void => {
-    if (results.size > 0) rows.push(...effectRows(results, what, asked, effect));
-  };
-  add(rollings, 'rolling restart, longest without a write, median ms', (r) => r.pauseMedianMs);
-  add(rollings, 'rolling restart, longest without a write, worst ms', (r) => r.pauseWorstMs);
-  add(rollings, 'rolling restart, slowest put, ms', (r) => r.slowestMs);
-  add(rollings, 'rolling restart, puts', (r) => r.putCount, whole);
-  add(rollings, 'rolling restart, puts failed', (r) => r.failedCount, whole);
-  add(rollings, 'rolling restart, s', (r) => r.elapsedMs / 1_000);
-  addEffect(joins, 'a member added until it has caught up', 'puts', (effect) => effect);
-  add(backups, 'backup while nobody asks, s', ({ aloneMs }) => aloneMs / 1_000);
-  addEffect(backups, 'backup while a client puts', 'puts', ({ puts }) => puts);
-  addEffect(backups, 'backup while a client gets', 'gets', ({ gets }) => gets);
-  return `${align(rows)}${upkeepNote(options)}`;
-}
-
-/** Returns the rows for an event's duration and its effect on a client. */
-export function effectRows<T>(
-  results: ReadonlyMap<SystemName, T>,
-  what: string,
-  asked: string,
-  effect: (result: T) => Effect,
-): string[][] {
-  const rows: string[][] = [];
-  const add = (label: string, value: (result: T) => number, text = short): void => {
-    rows.push(pair(label, results, value, text));
-  };
-  add(`${what}, s`, (result) => effect(result).eventMs / 1_000);
-  for (const when of ['before', 'meanwhile'] as const) {
-    const load = (result: T): LoadResult => effect(result)[when];
-    add(`  ${asked}/s ${when}`, (result) => perSecond(load(result)), whole);
-    add(`  ${asked} ${when}, p50 ms`, (result) => load(result).p50Micros / 1_000);
-    add(`  ${asked} ${when}, p99 ms`, (result) => load(result).p99Micros / 1_000);
-  }
-  add(`  ${asked}/s meanwhile, of before`, (result) => {
-    return perSecond(effect(result).meanwhile) / perSecond(effect(result).before);
-  });
-  add(`  ${asked} failed`, (result) => effect(result).meanwhile.failedCount, whole);
-  return rows;
-}
-
-/** Formats the results of a large removal. */
-export function removalTable(removals: ReadonlyMap<SystemName, Removal>, keyCount: number): string {
-  const rows = [headsOf(removals)];
-  const addTimes = (when: string, times: (removal: Removal) => PairTimes): void => {
-    rows.push(pair(`  put and get ${when}, p50 ms`, removals, (r) => times(r).p50Ms, short));
-    rows.push(pair(`  put and get ${when}, p99 ms`, removals, (r) => times(r).p99Ms, short));
-    rows.push(pair(`  put and get ${when}, worst ms`, removals, (r) => times(r).worstMs, short));
-    rows.push(pair(`  put and get ${when}, failed`, removals, (r) => times(r).failedCount, whole));
-  };
-  const keys = keyCount.toLocaleString('en');
-  addTimes('before', ({ before }) => before);
-  rows.push(pair(`deletion of ${keys} keys, s`, removals, (r) => r.deletion.eventMs / 1e3, short));
-  addTimes('meanwhile', ({ deletion }) => deletion.times);
-  rows.push(pair('compaction of it, s', removals, (r) => r.compaction.eventMs / 1e3, short));
-  addTimes('meanwhile', ({ compaction }) => compaction.times);
-  return `${align(rows)}put and get: one after the other, by a client of the leader, in JSON\n`;
+  addWatches('its own protocol', ({ own }) => own);
+  addWatches("etcd's protocol", ({ byEtcdsApi }) => byEtcdsApi);
+  return align(rows);
 }
 
 /** Formats the results of a defragmentation. */
@@ -249,14 +147,6 @@ export function defragmentTable(results: ReadonlyMap<SystemName, Defragmentation
   ];
   const target = `kvorum's target for the longest request is ${DEFRAGMENT_TARGET_MS} ms`;
   return `${align(rows)}one node; ${target}\n`;
-}
-
-function upkeepNote({ statePairCount, stateValueBytes }: Options): string {
-  const mib = (statePairCount * stateValueBytes) / MIB;
-  const pairs = `${statePairCount.toLocaleString('en')} values of ${stateValueBytes} bytes`;
-  return `rolling restart: each node in turn, under ${WRITERS} writers of one client. Else: a state
-of ${whole(mib)} MiB (${pairs}), a client of ${CLIENTS} connections to the leader.
-`;
 }
 
 function rowCells({ cells }: Row, etcds: readonly SystemName[]): string[] {

@@ -1,12 +1,12 @@
 /**
- * Measures the throughput, latency and CPU cost of puts, gets, compare-and-swaps and keep-alives in
- * a closed loop.
+ * Measures the throughput, latency and CPU cost of puts, gets and compare-and-swaps in a
+ * closed loop.
  *
  * The systems' windows are interleaved, so that background activity affects all alike, and each row
  * shows the median of its windows. Only one system is under load at a time.
  *
  * For each row and system, a trial run decides whether clients connect to the leader or to all
- * nodes. kvorum's writes and keep-alives always go to the leader, as with its client library.
+ * nodes. kvorum's writes always go to the leader, as with its client library.
  *
  * Gets and compare-and-swaps are measured after a restart. After many puts, etcd 3.4 copies a grown
  * buffer for each read, which makes it several times slower until it restarts. One row measures
@@ -14,9 +14,9 @@
  */
 
 import { Operation } from '../../support/wire/wire.ts';
-import { type Bench, fill, grantLeases, progress, sleep, undisturbed } from './bench.ts';
+import { type Bench, fill, progress, sleep, undisturbed } from './bench.ts';
 import type { Cluster } from './cluster.ts';
-import { perSecond } from './effect.ts';
+import { perSecond } from './leader-load.ts';
 import type { LoadResult } from './load.ts';
 import { cpuMicros, type Memory, memoryOfLargest } from './proc.ts';
 import { inTurn, median } from './rounds.ts';
@@ -34,8 +34,6 @@ export type Workload = {
   readonly inflightPerConnection: number;
   /** Number of keys used. Defaults to `keyCount` of the options. */
   readonly keyCount?: number;
-  /** Whether kvorum is also measured through etcd's API. */
-  readonly isByEtcdsApi?: boolean;
 };
 
 /** One system's result for a workload: the figures of each window. */
@@ -70,7 +68,7 @@ const SHAPES = [
   { label: '10 x 100 in flight', connectionCount: 10, inflightPerConnection: 100 },
 ] as const;
 
-/** Number of keys for compare-and-swaps, and of leases for keep-alives. */
+/** Number of keys for compare-and-swaps. */
 const HOT_KEYS = 1_000;
 
 /** Windows to wait after the fill, until flushes end and V8 has released each thread's memory. */
@@ -93,22 +91,11 @@ const SWAPS = [SHAPES[1], SHAPES[3]].map((shape) => ({
   ...workloadOf('compare-and-swaps', Operation.CompareAndSwap, shape),
   keyCount: HOT_KEYS,
 }));
-const KEEP_ALIVES = {
-  ...workloadOf('keep-alives', Operation.KeepAlive, SHAPES[3]),
-  keyCount: HOT_KEYS,
-};
-
-/** The workloads that are also measured with TLS. */
-export const WORKLOADS_SECURED: readonly Workload[] = [SHAPES[1], SHAPES[3]].flatMap((shape) => [
-  workloadOf('puts', Operation.Put, shape),
-  workloadOf('linearizable gets', Operation.GetLinearizable, shape),
-]);
 
 /** Operations that only kvorum's leader serves. Its client library sends them there directly. */
 const LEADERS_OPERATIONS: ReadonlySet<Operation> = new Set([
   Operation.Put,
   Operation.CompareAndSwap,
-  Operation.KeepAlive,
 ]);
 
 /** Starts and fills the clusters, and measures the selected rows. */
@@ -138,10 +125,6 @@ export async function measureThroughput(bench: Bench): Promise<Throughput> {
   if (parts.has('txns')) {
     for (const workload of SWAPS) rows.push(await measureRow(bench, clusters, workload));
   }
-  if (parts.has('keepalives')) {
-    for (const cluster of clusters) await grantLeases(bench, cluster, HOT_KEYS);
-    rows.push(await measureRow(bench, clusters, KEEP_ALIVES));
-  }
   for (const cluster of clusters) {
     await cluster.stopAll();
     bench.destroyCluster(cluster);
@@ -154,7 +137,7 @@ function workloadOf(label: string, operation: Operation, shape: (typeof SHAPES)[
 }
 
 /** Measures the CPU use of the idle nodes. */
-export async function measureIdle(
+async function measureIdle(
   bench: Bench,
   clusters: readonly Cluster[],
 ): Promise<Map<SystemName, number>> {
@@ -185,7 +168,7 @@ async function measureRow(
 }
 
 /** Measures a workload on several clusters, interleaved, and returns one cell per cluster. */
-export async function measureCells(
+async function measureCells(
   bench: Bench,
   clusters: readonly Cluster[],
   workload: Workload,
@@ -205,8 +188,7 @@ export async function measureCells(
     cellOf(results[slot]!, placements[slot]!, memoryOfLargest(cluster.pids)),
   );
   const told = clusters.map(({ system }, slot) => {
-    const security = system.caFile === undefined ? '' : ' with TLS';
-    return `${system.name}${security} ${Math.round(median(cells[slot]!.perSecond))}/s`;
+    return `${system.name} ${Math.round(median(cells[slot]!.perSecond))}/s`;
   });
   progress(`${workload.label}: ${told.join(', ')}`);
   return cells;
@@ -240,14 +222,13 @@ async function runWindow(
   const keyCount = workload.keyCount ?? bench.options.keyCount;
   return await undisturbed(async () => {
     const leaderSlot = await cluster.settled();
-    const ports = workload.isByEtcdsApi ? cluster.etcdPorts : cluster.ports;
+    const { ports } = cluster;
     return await bench.generator.run({
-      system: workload.isByEtcdsApi ? 'etcd' : cluster.system.name,
+      system: cluster.system.name,
       ports: placement === 'leader' ? [ports[leaderSlot]!] : ports,
       keyCount,
       firstKey: operation === Operation.CompareAndSwap ? bench.takeKeys(keyCount) : 0,
       valueBytes: bench.options.valueBytes,
-      caFile: cluster.system.caFile,
       serverPids: cluster.pids,
       ...{ operation, connectionCount, inflightPerConnection },
       ...times,

@@ -1,7 +1,6 @@
 /** The measured systems, and the protocol that the generator uses for each. */
 
-import { Operation, type Wire } from '../../support/wire/wire.ts';
-import { createEtcdKeepAliveWire } from './etcd-keep-alive-wire.ts';
+import type { Operation, Wire } from '../../support/wire/wire.ts';
 import { createEtcdWire } from './etcd-wire.ts';
 import { createKvorumWire } from './kvorum-wire.ts';
 
@@ -21,7 +20,5 @@ export function createWire(
   authority: string,
 ): Wire {
   if (isKvorum(system)) return createKvorumWire(operation, value);
-  return operation === Operation.KeepAlive
-    ? createEtcdKeepAliveWire(authority)
-    : createEtcdWire(operation, value, authority);
+  return createEtcdWire(operation, value, authority);
 }

@@ -1,6 +1,6 @@
 /**
  * A minimal client for concurrent gRPC calls over one plaintext socket. It does as little work as
- * possible, so that benchmarks measure the server. Writes are batched per event-loop iteration.
+ * possible, so that the server is the bottleneck. Writes are batched per event-loop iteration.
  *
  * A call waits while the connection's flow-control window is full. A request must be under 16 KiB,
  * so that it fits in one frame and in its stream's window, which is not tracked.

@@ -2,7 +2,7 @@
 
 import { join } from 'node:path';
 import type { Test } from 'tap';
-import { buildGo } from '../../programs/bench/go-generator.ts';
+import { buildGo } from '../build-go.ts';
 import { Child } from '../child.ts';
 import type { Site } from './site.ts';
 

@@ -1,7 +1,7 @@
-/** Prebuilt messages of etcd's rpc.proto, with key 0 and lease 0 as placeholders. */
+/** Prebuilt messages of etcd's rpc.proto, with key 0 as a placeholder. */
 
 import { bytesField, paddedField, varintField } from './protobuf.ts';
-import { keyOf, LEASE_BRIEF_SECONDS, LEASE_SECONDS, Operation } from './wire.ts';
+import { keyOf, Operation } from './wire.ts';
 
 const GRPC_ENVELOPE_BYTES = 5;
 
@@ -11,10 +11,6 @@ export const ETCD_METHODS: Readonly<Record<Operation, string>> = {
   [Operation.GetLinearizable]: '/etcdserverpb.KV/Range',
   [Operation.GetSerializable]: '/etcdserverpb.KV/Range',
   [Operation.CompareAndSwap]: '/etcdserverpb.KV/Txn',
-  [Operation.PutLeased]: '/etcdserverpb.KV/Put',
-  [Operation.LeaseGrant]: '/etcdserverpb.Lease/LeaseGrant',
-  [Operation.LeaseGrantBrief]: '/etcdserverpb.Lease/LeaseGrant',
-  [Operation.KeepAlive]: '/etcdserverpb.Lease/LeaseKeepAlive',
 };
 
 /** The gRPC method of a watch stream. */
@@ -32,13 +28,6 @@ export function etcdRequestBody(operation: Operation, value: Buffer): Buffer {
   return inEnvelope(messageOf(operation, value));
 }
 
-/** Returns the request body for a list: RangeRequest {key=1, range_end=2, revision=4}. */
-export function etcdListBody(from: Buffer, to: Buffer, revision: number): Buffer {
-  return inEnvelope(
-    Buffer.concat([bytesField(1, from), bytesField(2, to), varintField(4, revision)]),
-  );
-}
-
 /** WatchRequest {create_request=1 {key=1}}. */
 export function etcdWatchMessage(key: Buffer): Buffer {
   return bytesField(1, bytesField(1, key));
@@ -46,10 +35,8 @@ export function etcdWatchMessage(key: Buffer): Buffer {
 
 /**
  * Encodes one of these messages:
- * - PutRequest {key=1, value=2, lease=3}
+ * - PutRequest {key=1, value=2}
  * - RangeRequest {key=1, serializable=7}
- * - LeaseGrantRequest {TTL=1, ID=2}
- * - LeaseKeepAliveRequest {ID=1}
  * - TxnRequest {compare=1 {key=3, version=4}, success=2 {request_put=2}}
  *
  * The compare omits its result and target, whose defaults are EQUAL and VERSION.
@@ -68,13 +55,5 @@ function messageOf(operation: Operation, value: Buffer): Buffer {
         bytesField(1, bytesField(3, keyOf(0)), paddedField(4, 0)),
         bytesField(2, bytesField(2, key, bytesField(2, value))),
       ]);
-    case Operation.PutLeased:
-      return Buffer.concat([key, bytesField(2, value), paddedField(3, 0)]);
-    case Operation.LeaseGrant:
-      return Buffer.concat([varintField(1, LEASE_SECONDS), paddedField(2, 0)]);
-    case Operation.LeaseGrantBrief:
-      return Buffer.concat([varintField(1, LEASE_BRIEF_SECONDS), paddedField(2, 0)]);
-    case Operation.KeepAlive:
-      return paddedField(1, 0);
   }
 }

@@ -15,20 +15,12 @@ export const Operation = {
   GetSerializable: 'get-serializable',
   /** A transaction that puts a key if it has the expected version. */
   CompareAndSwap: 'compare-and-swap',
-  /** A put that attaches the key to its lease (see `leaseOf`). */
-  PutLeased: 'put-leased',
-  /** Grants the key's lease with a TTL longer than any run. */
-  LeaseGrant: 'lease-grant',
-  /** Grants the key's lease with a TTL of LEASE_BRIEF_SECONDS. */
-  LeaseGrantBrief: 'lease-grant-brief',
-  /** Renews the key's lease. */
-  KeepAlive: 'keep-alive',
 } as const;
 /** One of the values of Operation. */
 export type Operation = (typeof Operation)[keyof typeof Operation];
 
 /** Keys have eight bytes, as in etcd's own benchmarks: a letter and seven digits. */
-export const KEY_PREFIX = 'k';
+const KEY_PREFIX = 'k';
 const KEY_DIGITS = 7;
 const DIGIT_BITS = 5;
 const DIGITS = Buffer.from('0123456789abcdefghijklmnopqrstuv');
@@ -69,17 +61,6 @@ export type Wire = {
   /** Describes the last failed reply. */
   readonly lastFailure: () => string;
 };
-
-/** TTL of a lease that outlasts any run. */
-export const LEASE_SECONDS = 86_400;
-
-/** TTL of a lease that expires during a run. */
-export const LEASE_BRIEF_SECONDS = 180;
-
-/** Returns the lease id for a key number. Lease ids start at 1. */
-export function leaseOf(keyNumber: number): number {
-  return keyNumber + 1;
-}
 
 /** Returns the key for a key number. */
 export function keyOf(keyNumber: number): Buffer {

@@ -7,7 +7,6 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
-	"io"
 	"log"
 	"math/rand"
 	"os"
@@ -46,7 +45,7 @@ var job struct {
 type load struct {
 	Op, Prefix                        string
 	ClientCount, KeyCount, ValueBytes int
-	PauseMs, DelayMs                  time.Duration
+	PauseMs                           time.Duration
 	OperationCount                    int64
 
 	begunCount              atomic.Int64
@@ -106,9 +105,7 @@ func (l *load) operation(client *clientv3.Client, window context.Context) func(t
 	case "list":
 		return func(now time.Time) { l.record(now, l.list(client)) }
 	case "range":
-		return func(now time.Time) { l.record(now, l.readWhole(client, "Range")) }
-	case "range stream":
-		return func(now time.Time) { l.record(now, l.readWhole(client, "RangeStream")) }
+		return func(now time.Time) { l.record(now, l.readWhole(client)) }
 	case "visit":
 		var visitCount int
 		return func(now time.Time) {
@@ -190,29 +187,13 @@ func (l *load) list(client *clientv3.Client) error {
 	return err
 }
 
-// Reads the prefix with one call of Range or RangeStream. This client is older than RangeStream,
-// but a ResponseOp with a range has the same encoding as a RangeStreamResponse.
-func (l *load) readWhole(client *clientv3.Client, method string) error {
-	request := &pb.RangeRequest{Key: []byte(l.Prefix), RangeEnd: []byte(clientv3.GetPrefixRangeEnd(l.Prefix))}
-	stream, err := client.ActiveConnection().NewStream(background, &grpc.StreamDesc{ServerStreams: true}, "/etcdserverpb.KV/"+method, anySize)
-	must(err)
-	must(stream.SendMsg(request))
-	must(stream.CloseSend())
-	keyCount := 0
-	for err == nil {
-		var whole pb.RangeResponse
-		var part pb.ResponseOp
-		if method == "Range" {
-			err = stream.RecvMsg(&whole)
-		} else {
-			err = stream.RecvMsg(&part)
-		}
-		keyCount += len(whole.Kvs) + len(part.GetResponseRange().GetKvs())
+// Reads the prefix with one request that has no limit.
+func (l *load) readWhole(client *clientv3.Client) error {
+	whole, err := client.Get(background, l.Prefix, clientv3.WithPrefix())
+	if err == nil && len(whole.Kvs) != l.KeyCount {
+		return fmt.Errorf("the list has %d keys instead of %d", len(whole.Kvs), l.KeyCount)
 	}
-	if err != io.EOF || keyCount != l.KeyCount {
-		return fmt.Errorf("%s returned %d keys: %w", method, keyCount, err)
-	}
-	return nil
+	return err
 }
 
 // Lives the life of a short-lived client, on a connection of its own. It holds a lease, watches and
@@ -290,7 +271,7 @@ func main() {
 	work := func(l *load, operation func(time.Time)) {
 		defer clients.Done()
 		<-start
-		for time.Sleep(l.DelayMs * time.Millisecond); l.mayBegin(window); time.Sleep(l.PauseMs * time.Millisecond) {
+		for ; l.mayBegin(window); time.Sleep(l.PauseMs * time.Millisecond) {
 			operation(time.Now())
 		}
 		l.mutex.Lock()
