@@ -55,7 +55,9 @@ groups:
           summary: >-
             {{ $labels.job }} refuses a node at {{ $labels.address }} that has other data (history
             {{ $labels.history }}). Clients that reach that node may be using another cluster.
-          remedy: Run `kvorum diagnose` with the members of both sides, or stop that process.
+          remedy: >-
+            Run `kvorum diagnose` with the members of both sides, or stop that process. See
+            "Resolve a conflict" in the manual.
       - alert: KvorumFrequentLeaderChanges
         expr: increase(etcd_server_leader_changes_seen_total{job=~".*kvorum.*"}[15m]) > 4
         labels: { severity: warning }
@@ -93,8 +95,9 @@ groups:
         annotations:
           summary: Member {{ $labels.server_id }} of {{ $labels.job }} is corrupt and does not serve.
           remedy: >-
-            The leader repairs it if a healthy majority exists. If the alarm stays, replace the
-            member. Check its disk in either case.
+            If `kvorum status` shows a conflict, keep its data and see
+            "Resolve a conflict" in the manual. Otherwise the leader repairs it if a healthy
+            majority exists. If the alarm stays, replace the member. Check its disk in either case.
       # A repair can clear the alarm between two scrapes.
       - alert: KvorumMemberRepaired
         expr: increase(kvorum_members_healed_total{job=~".*kvorum.*"}[1h]) > 0
