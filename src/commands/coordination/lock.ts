@@ -27,10 +27,14 @@ Without a command, acquires the lock, prints its key and holds it until Ctrl-C.
 With a command, runs the command while holding the lock and exits with its exit code. The \
 command's environment has ETCD_LOCK_KEY, ETCD_LOCK_REV and the fencing token KVORUM_LOCK_TOKEN.
 
-On SIGTERM or SIGHUP, the command gets SIGTERM and may take as long as it needs. The processes \
-that it leaves behind get SIGTERM next, and the lock is released when all have exited. If the lock \
-is lost, or after a second signal, all get SIGTERM at once and SIGKILL ${JOB_GRACE_MS / 1_000} \
-seconds later. To outlast the terminal, use setsid: nohup has no effect.`;
+On SIGTERM, or SIGHUP from kill, the command gets SIGTERM and may take as long as it needs. The \
+processes that it leaves behind get SIGTERM next, and the lock is released when all have exited. \
+If the lock is lost, or after a second signal, all get SIGTERM at once and SIGKILL \
+${JOB_GRACE_MS / 1_000} seconds later.
+
+If the terminal hangs up, all get SIGHUP first, which ends a script that traps only SIGTERM. Those \
+that ignore SIGHUP keep running. To outlast the terminal, start kvorum with setsid: nohup has no \
+effect on it.`;
 
 export const command: Command = defineCommand({
   summary: 'acquire a distributed lock, or run a command under it',
