@@ -1,5 +1,5 @@
 /**
- * Runs the examples in the README and the developer pages, each page on a new three-node cluster.
+ * Runs the examples in the developer pages, each page on a new three-node cluster.
  *
  * A `js` or `ts` block is a program, and must print what its `// prints:` comments say, without a
  * warning. If it has no client, it is given one. A `ts` block must also pass the type check.
@@ -8,7 +8,8 @@
  * below it, where `...` matches any text. A command that ends with `&` keeps running after its
  * first line of output. Other blocks are not run.
  *
- * test/packaging/packed.test.ts runs the examples of the embedding page.
+ * test/packaging/packed.test.ts runs the examples of the embedding page, and reader.test.ts those
+ * of the README and the quickstart.
  */
 
 import { execFile } from 'node:child_process';
@@ -19,6 +20,7 @@ import t, { type Test } from 'tap';
 import { PROTOCOL_VERSION } from '../../include/rpc.ts';
 import { Child } from '../support/child.ts';
 import { startCluster } from '../support/cluster/processes.ts';
+import { printedBy, toPattern, withClient } from '../support/examples/blocks.ts';
 import { createProject } from '../support/examples/project.ts';
 import { freePorts } from '../support/free-ports.ts';
 import { SHELL_COMMAND } from '../support/program.ts';
@@ -27,8 +29,6 @@ import { needs } from '../support/requirements.ts';
 const ROOT = resolve(import.meta.dirname, '../..');
 
 const PAGES = [
-  'README.md',
-  'docs/quickstart.md',
   'docs/develop/client.md',
   'docs/develop/recipes.md',
   'docs/develop/etcd-clients.md',
@@ -56,15 +56,9 @@ async function checkProgram(
   context: Context,
 ): Promise<string> {
   const { cwd, env } = context;
-  const withClient = `
-    import { connect } from 'kvorum-client';
-    await using client = connect();
-    ${code}
-  `;
-  await writeFile(join(cwd, name), /\b(connect|startCluster)\(/.test(code) ? code : withClient);
+  await writeFile(join(cwd, name), withClient(code));
   const { stdout, stderr } = await runFile(process.execPath, [name], { cwd, env });
-  const expected = [...code.matchAll(/\/\/ prints: (.*\n)/g)].map(([, line]) => line);
-  t.strictSame({ stdout, stderr }, { stdout: expected.join(''), stderr: '' }, code.split('\n')[0]!);
+  t.strictSame({ stdout, stderr }, { stdout: printedBy(code), stderr: '' }, code.split('\n')[0]!);
   return name;
 }
 
@@ -78,7 +72,7 @@ async function checkTypes(t: Test, programs: readonly string[], { cwd }: Context
 
 /** Runs a shell command, and returns its stdout and stderr. */
 async function runShell(t: Test, command: string, { cwd, env }: Context): Promise<string> {
-  const line = command.replace(/(?<=^|\| )(target\/)?kvorum(?= )/g, SHELL_COMMAND);
+  const line = command.replace(/(?<=^|\| )kvorum(?= )/g, SHELL_COMMAND);
   if (!line.endsWith('&')) {
     return (await runFile('bash', ['-c', `exec 2>&1; ${line}`], { cwd, env })).stdout;
   }
@@ -89,9 +83,7 @@ async function runShell(t: Test, command: string, { cwd, env }: Context): Promis
 async function checkCommands(t: Test, block: string, context: Context): Promise<void> {
   for (const step of block.split(/^\$ /m).slice(1)) {
     const [command = '', ...output] = step.trimEnd().split('\n');
-    const parts = output.join('\n').split('...');
-    const pattern = parts.map((part) => part.replace(/[^\w\s]/g, '\\$&')).join('.*');
-    t.match(await runShell(t, command, context), new RegExp(`^${pattern}\n?$`), command);
+    t.match(await runShell(t, command, context), toPattern(output), command);
   }
 }
 

@@ -150,7 +150,7 @@ t.test('the package contains every file that its README mentions', async (t) => 
   const inCode = [...readme.matchAll(/`((?:docs|include)\/[\w./-]*|[A-Z]+\.md)`/g)];
   const links = [...readme.matchAll(/\]\((?!https?:|#)([^)#]+)/g)];
   const named = new Set([...inCode, ...links].map(([, path]) => path ?? ''));
-  t.ok(named.has('docs/develop/embedding.md'));
+  t.ok(named.has('docs/README.md'));
   for (const path of named) t.ok(existsSync(join(installed, path)), path);
 });
 

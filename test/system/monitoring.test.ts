@@ -155,7 +155,7 @@ t.test('each alert has a remedy, fires when it should, and is quiet otherwise', 
   promtool(t, 'check', 'rules', '--lint-fatal', RULES);
   promtool(t, 'test', 'rules', CASES);
   const cases: Case[] = read(CASES).tests;
-  const manual = fs.readFileSync(join(RULES, '../../../docs/reference/alerts.md'), 'utf8');
+  const manual = fs.readFileSync(join(RULES, '../../../docs/operate/monitoring.md'), 'utf8');
   for (const rule of rules) {
     const own = cases.filter(({ name }) => name.startsWith(`${rule.alert}:`));
     const outcomes = own.flatMap((each) => each.promql_expr_test.map((e) => e.exp_samples.length));

@@ -30,7 +30,7 @@ const WRITES = 'pwrite64,pwritev';
 const NEW_THREADS = 'epoll_create1,eventfd2,pipe2';
 
 const MANUAL = readFileSync(
-  new URL('../../../docs/reference/self-maintenance.md', import.meta.url),
+  new URL('../../../docs/operate/maintenance.md', import.meta.url),
   'utf8',
 );
 
