@@ -5,9 +5,10 @@
  * The shell has its own network, so addresses and ports are used as printed. Paths below /etc and
  * /var move into the directory. Each server gets its own terminal.
  *
- * A `$` command must succeed, and print the lines below it, where `...` matches any text. The output
- * in docs/operate/ is only a sample. A program must print its `// prints:` comments. All servers stop
- * before a `console stopped` block. Other suites run the blocks that need systemd or Kubernetes.
+ * A `$` command must succeed, and print the lines below it, where `...` matches any text. The
+ * output in docs/operate/ is only a sample. A program must print its `// prints:` comments. All
+ * servers stop before a `console stopped` block. Of the `sh` blocks, only `make run` is followed:
+ * the others build packages, wait for Ctrl-C, or need systemd or Kubernetes.
  */
 
 import { spawnSync } from 'node:child_process';
