@@ -59,8 +59,14 @@ async function write(endpoint: string, seed: number): Promise<void> {
 async function advanceIndex(endpoint: string): Promise<void> {
   await send(endpoint, 'PUT', '/v2/keys/brief?dir=true&ttl=1');
   await send(endpoint, 'PUT', '/v2/keys/brief/inner?value=1&ttl=0');
-  const call = (action: string, body: object) =>
-    send(endpoint, 'POST', `/v3/cluster/member/${action}`, body);
+  const call = async (action: string, body: object) => {
+    const reply = await send(endpoint, 'POST', `/v3/cluster/member/${action}`, body);
+    // etcd 3.4 responds before its Raft knows that the change is applied. Until then, it drops the
+    // next change without a response. The put ends after that. It also makes the database newer
+    // than a rejected addition, which would otherwise count as a member.
+    await send(endpoint, 'POST', '/v3/kv/put', { key: 'YQ==' });
+    return reply;
+  };
   const add = (port: number) =>
     call('add', { peerURLs: [`http://127.0.0.1:${port}`], isLearner: true });
   const { member } = (await add(1)) as Reply & { member: { ID: string } };
@@ -68,8 +74,6 @@ async function advanceIndex(endpoint: string): Promise<void> {
   await add(2);
   await call('update', { ID: member.ID, peerURLs: ['http://127.0.0.1:3'] });
   await call('remove', { ID: member.ID });
-  // Until its database is newer than the rejected additions, they count as members.
-  await send(endpoint, 'POST', '/v3/kv/put', { key: 'YQ==' });
   await send(endpoint, 'PUT', '/v2/auth/roles/r', { role: 'r' });
   const { index } = await send(endpoint, 'GET', '/v2/keys/');
   if ((await send(endpoint, 'GET', '/v2/keys/brief')).node === undefined) return;

@@ -63,7 +63,10 @@ async function report(
   sides: readonly AuthSide[],
   name: string,
   whole: readonly AuthStep[],
+  found: Difference,
 ): Promise<void> {
+  // A difference that depends on timing does not recur while the sequence shrinks.
+  t.comment(`first difference: ${JSON.stringify(found)}`);
   const smallest = await shrinkAlike(sides, whole);
   for (const step of smallest) t.comment(show(step));
   const [ours, theirs] = (await findDifference(sides, smallest))?.answers ?? [];
@@ -78,9 +81,8 @@ async function compare(t: Test, open: typeof jsonCaller, { kvorum, etcd }: Serve
     for (const side of sides) side.close();
   });
   for (const [name, sequence] of Object.entries(FIXED)) {
-    if ((await findDifference(sides, sequence)) !== undefined) {
-      return report(t, sides, name, sequence);
-    }
+    const found = await findDifference(sides, sequence);
+    if (found !== undefined) return report(t, sides, name, sequence, found);
   }
   const { SEED } = process.env;
   const first = SEED === undefined ? generateSeed() : Number(SEED);
@@ -89,7 +91,7 @@ async function compare(t: Test, open: typeof jsonCaller, { kvorum, etcd }: Serve
   for (let seed = first; seed < end; seed += 1) {
     const sequence = generateAuth(createRandom(seed), etcd.version.startsWith('3.4.'));
     const found = await findDifference(sides, sequence);
-    if (found !== undefined) return report(t, sides, `SEED=${seed}`, sequence);
+    if (found !== undefined) return report(t, sides, `SEED=${seed}`, sequence, found);
   }
   t.pass(`${end - first} sequences`);
 }
