@@ -35,6 +35,7 @@ export const MEMBER_FILES: readonly string[] = [
   'identity',
   'incarnation',
   'conflict',
+  'mismatch',
   'ancestors',
   'promise',
   'origin',

@@ -44,7 +44,13 @@ t.test('a newer format is refused with a remedy, and nothing changes', async (t)
 });
 
 t.test("a removed replica's conflict and ancestors are set aside with its data", async (t) => {
-  const dataDir = t.testdir({ replica: 'removed\n', conflict: '', ancestors: '', wal: {} });
+  const dataDir = t.testdir({
+    replica: 'removed\n',
+    conflict: '',
+    mismatch: '',
+    ancestors: '',
+    wal: {},
+  });
   const aside = await resetReplica(dataDir);
-  t.strictSame(readdirSync(aside ?? '').sort(), ['ancestors', 'conflict', 'wal']);
+  t.strictSame(readdirSync(aside ?? '').sort(), ['ancestors', 'conflict', 'mismatch', 'wal']);
 });
