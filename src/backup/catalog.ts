@@ -6,10 +6,10 @@
  */
 
 import { BackupError } from '../../include/backup.ts';
+import { requestEach } from '../base/request-each.ts';
 import { EMPTY_HEAD, type Head, readHead } from './format/head.ts';
 import { listLinks, withLinks } from './format/links.ts';
 import { type BackupFile, type FileKind, indexText, parseFiles } from './format/names.ts';
-import { requestEach } from './target/concurrent.ts';
 import type { Target } from './target/target.ts';
 
 const TIMELINE_ID = /^[0-9a-f]{12}-\d{1,6}$/;

@@ -13,12 +13,12 @@ import {
 } from '../../../include/backup.ts';
 import { assert } from '../../base/assert.ts';
 import { type Clock, createSystemClock } from '../../base/clock.ts';
+import { requestEach } from '../../base/request-each.ts';
 import { type Chain, chainFrom, listFiles } from '../catalog.ts';
 import { type Head, writeHead } from '../format/head.ts';
 import { listLinks, nameLink, withLinks } from '../format/links.ts';
 import { type BackupFile, byIndex, indexOf } from '../format/names.ts';
 import { checkFile } from '../format/stored-file.ts';
-import { requestEach } from '../target/concurrent.ts';
 import type { Body, Target } from '../target/target.ts';
 
 /** Maximum members that a head notes. Only the founding ones matter, which come first. */

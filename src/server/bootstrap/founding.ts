@@ -5,9 +5,9 @@ import { type BackupConfig, BackupError } from '../../../include/backup.ts';
 import type { FoundingObstacle } from '../../../include/node.ts';
 import { readHeads } from '../../backup/catalog.ts';
 import { hasBornId } from '../../backup/format/born-id.ts';
-import { requestEach } from '../../backup/target/concurrent.ts';
 import { openTarget } from '../../backup/target/open-target.ts';
 import type { Target } from '../../backup/target/target.ts';
+import { requestEach } from '../../base/request-each.ts';
 
 /** Milliseconds that the target has to respond. One that does not never blocks a cluster. */
 const CHECK_MS_MAX = 5_000;

@@ -13,9 +13,9 @@ import {
 import { formatTime } from '../../../backup/restore/point.ts';
 import { gapsBetween, trustedSpans, UNKNOWN_TERM } from '../../../backup/restore/time-spans.ts';
 import { verifyTimeline } from '../../../backup/restore/verify.ts';
-import { requestEach } from '../../../backup/target/concurrent.ts';
 import type { Target } from '../../../backup/target/target.ts';
 import { formatByteSize } from '../../../base/byte-size.ts';
+import { requestEach } from '../../../base/request-each.ts';
 import type { CommandContext } from '../../line/context.ts';
 import { readSettings, unsupportedFormat } from '../../line/settings.ts';
 import { drawTable } from '../../printers/table.ts';

@@ -7,6 +7,7 @@
 
 import { GrpcCode } from '../../../../include/gateway.ts';
 import type { CopyReply } from '../../../../include/rpc.ts';
+import { requestEach } from '../../../base/request-each.ts';
 import { AuthService } from '../../../etcd/schema/auth.ts';
 import {
   AlarmAction,
@@ -17,7 +18,6 @@ import {
 import { sendHttpRequest } from '../../../server/discovery/http-client.ts';
 import { CommandError, ExitCode } from '../../line/errors.ts';
 import { type EtcdChannel, ignoreStatus } from './etcd-channel.ts';
-import { inBatches } from './leases.ts';
 
 const CORRUPT = AlarmType.values.indexOf('CORRUPT');
 
@@ -89,10 +89,10 @@ export async function readAuthVersion(channel: EtcdChannel): Promise<string> {
   const status = await member.call(AuthStatus).catch(ignoreStatus(GrpcCode.Unimplemented));
   if (status !== undefined) return `${status.enabled} ${status.authRevision}`;
   const facts: string[] = [];
-  await inBatches((await member.call(UserList)).users, async (name) =>
+  await requestEach((await member.call(UserList)).users, async (name) =>
     facts.push(JSON.stringify(['user', name, (await member.call(UserGet, { name })).roles])),
   );
-  await inBatches((await member.call(RoleList)).roles, async (role) =>
+  await requestEach((await member.call(RoleList)).roles, async (role) =>
     facts.push(JSON.stringify(['role', role, (await member.call(RoleGet, { role })).perm])),
   );
   return facts.sort().join();

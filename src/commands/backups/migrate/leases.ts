@@ -7,14 +7,12 @@
  */
 
 import { setTimeout as wait } from 'node:timers/promises';
+import { requestEach } from '../../../base/request-each.ts';
 import { isUnavailable } from '../transfer/retry.ts';
 import type { SideLeases, Writer } from './side.ts';
 
 /** Interval between checks for leases that are due for renewal, in milliseconds. */
 const RENEW_POLL_MS = 250;
-
-/** Maximum number of lease requests in flight. */
-const REQUESTS_IN_FLIGHT_MAX = 32;
 
 /** TTL for a lease that is gone at the source but whose keys have yet to be replayed. */
 const ENDED_TTL_SECONDS = 60;
@@ -47,9 +45,9 @@ export class LeaseMirror {
   }
 
   /** Ensures that the leases exist at the destination, before keys are attached to them. */
-  ensure(ids: Iterable<bigint>): Promise<void> {
+  async ensure(ids: Iterable<bigint>): Promise<void> {
     const missing = [...ids].filter((id) => id !== 0n && !this.#held.has(id));
-    return inBatches(missing, async (id) => this.#set(id, await this.#source.leaseTtl(id)));
+    await requestEach(missing, async (id) => this.#set(id, await this.#source.leaseTtl(id)));
   }
 
   /**
@@ -62,11 +60,11 @@ export class LeaseMirror {
       const held = this.#held.get(id)?.ttlSeconds;
       return !held || (ttlSeconds > 0 && ttlSeconds !== held);
     });
-    await inBatches(outdated, async ([id, ttlSeconds]) =>
+    await requestEach(outdated, async ([id, ttlSeconds]) =>
       this.#set(id, ttlSeconds || (await this.#source.leaseTtl(id))),
     );
     const ended = [...this.#held.keys()].filter((id) => !leases.has(id));
-    await inBatches(
+    await requestEach(
       ended,
       async (id) => (await this.#writer.dropLease(id)) && this.#held.delete(id),
     );
@@ -77,7 +75,7 @@ export class LeaseMirror {
     while (!signal.aborted) {
       const nowMs = performance.now();
       const due = [...this.#held].filter(([, { dueMs }]) => dueMs <= nowMs);
-      await inBatches(due, async ([id, held]) => {
+      await requestEach(due, async ([id, held]) => {
         const ttlSeconds = await renew(id);
         // A third of the TTL allows for two failures.
         held.dueMs = performance.now() + (ttlSeconds * 1_000) / 3;
@@ -92,17 +90,5 @@ export class LeaseMirror {
   async #set(id: bigint, ttlSeconds: number): Promise<void> {
     await this.#writer.setLease(id, ttlSeconds || ENDED_TTL_SECONDS);
     this.adopt([[id, ttlSeconds]]);
-  }
-}
-
-/** Calls `act` for every item, in concurrent batches. No call is in flight when it settles. */
-export async function inBatches<T>(
-  items: readonly T[],
-  act: (item: T) => Promise<unknown>,
-): Promise<void> {
-  for (let start = 0; start < items.length; start += REQUESTS_IN_FLIGHT_MAX) {
-    const calls = items.slice(start, start + REQUESTS_IN_FLIGHT_MAX).map(act);
-    await Promise.allSettled(calls);
-    await Promise.all(calls);
   }
 }

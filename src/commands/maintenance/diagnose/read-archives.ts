@@ -3,9 +3,9 @@
 import type { TargetConfig } from '../../../../include/backup.ts';
 import { chainFrom, readHeads, readTimeline, type Timeline } from '../../../backup/catalog.ts';
 import { describeTimelines, type TimelineCopy } from '../../../backup/lineage.ts';
-import { requestEach } from '../../../backup/target/concurrent.ts';
 import { openTarget } from '../../../backup/target/open-target.ts';
 import type { Environment, Target } from '../../../backup/target/target.ts';
+import { requestEach } from '../../../base/request-each.ts';
 import { readSnapshotState } from '../../backups/snapshot/open-snapshot.ts';
 import {
   BLANK_SOURCE,

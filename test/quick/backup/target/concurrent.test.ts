@@ -7,15 +7,11 @@ import { EMPTY_HEAD, writeHead } from '../../../../src/backup/format/head.ts';
 import { planRestore } from '../../../../src/backup/restore/plan.ts';
 import { fillFromPlan } from '../../../../src/backup/restore/restore.ts';
 import { verifyTimeline } from '../../../../src/backup/restore/verify.ts';
-import {
-  AHEAD_BYTES_MAX,
-  CONCURRENT_REQUESTS_MAX,
-  fetchingAhead,
-  requestEach,
-} from '../../../../src/backup/target/concurrent.ts';
+import { AHEAD_BYTES_MAX, fetchingAhead } from '../../../../src/backup/target/concurrent.ts';
 import { readAll } from '../../../../src/backup/target/target.ts';
 import { TimelineWriter } from '../../../../src/backup/upload/timeline-writer.ts';
 import { createSystemClock } from '../../../../src/base/clock.ts';
+import { CONCURRENT_REQUESTS_MAX, requestEach } from '../../../../src/base/request-each.ts';
 import { createMemoryLocation } from '../../../../src/sim/disk/memory-base.ts';
 import { MemoryFiles } from '../../../support/backup/memory-target.ts';
 import { ModelSite } from '../../../support/backup/model-site.ts';
