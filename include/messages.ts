@@ -230,6 +230,8 @@ const V7 = {
 const V11 = {
   /** Changes a copy as its source has changed, or ends the migration. */
   Copy: 0x72,
+  /** Requests the metrics from which a MemberActivity is computed. */
+  Activity: 0x73,
 } as const;
 
 /** The frame types that each protocol version added. features.ts looks them up. */
@@ -331,6 +333,7 @@ type Bodies = WriteBodies & {
   [FrameType.MemberList]: [MemberListRequest, ReplyHeader & MembersReport];
   [FrameType.MemberChange]: [MemberChangeRequest, MemberChangeReply];
   [FrameType.Metrics]: [undefined, MetricsReply];
+  [FrameType.Activity]: [undefined, MetricsReply];
   [FrameType.Observe]: [undefined, ObserveReply];
   [FrameType.Times]: [TimesRequest, TimesReply];
   [FrameType.Standing]: [undefined, StandingReply];

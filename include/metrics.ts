@@ -83,3 +83,18 @@ export const LOOP_SECONDS_BOUNDS: readonly number[] = doubled(0.0005, 15);
 function doubled(first: number, count: number): number[] {
   return Array.from({ length: count }, (_, slot) => Number((first * 2 ** slot).toPrecision(12)));
 }
+
+/** The families from which a member's activity is computed, for `top` and the web UI. */
+export const ACTIVITY_METRICS = {
+  pendingWrites: 'etcd_server_proposals_pending',
+  waitingReads: 'kvorum_reads_waiting',
+  keys: 'etcd_debugging_mvcc_keys_total',
+  certificateEnd: 'kvorum_certificate_end_seconds',
+  applied: 'etcd_server_proposals_applied_total',
+  revision: 'etcd_debugging_mvcc_current_revision',
+  ranges: 'etcd_mvcc_range_total',
+  refused: 'kvorum_refused_requests_total',
+  requests: 'kvorum_request_duration_seconds',
+  syncs: 'etcd_disk_wal_fsync_duration_seconds',
+  loopDelays: 'kvorum_event_loop_delay_seconds',
+} as const;

@@ -2,6 +2,7 @@
 
 import type { Client } from '../../../include/client.ts';
 import type { MemberActivity, RequestStats } from '../../../include/dashboard.ts';
+import { ACTIVITY_METRICS } from '../../../include/metrics.ts';
 import type { Clock } from '../../base/clock.ts';
 import { ignoreRequestError } from '../../base/errors.ts';
 import { type DiscoveredNode, discoverNodes } from './discovery.ts';
@@ -15,7 +16,7 @@ import {
   rateOf,
 } from './node-rates.ts';
 
-const REQUESTS = 'kvorum_request_duration_seconds';
+const REQUESTS = ACTIVITY_METRICS.requests;
 
 /** A node and its recent activity. `work` is undefined if the node did not respond. */
 export type MonitoredNode = DiscoveredNode & {
@@ -63,27 +64,27 @@ export class ClusterMonitor {
 /** Returns a node's activity between two samples, or only its gauges if `before` is undefined. */
 export function activityOf(before: NodeSample | undefined, now: NodeSample): MemberActivity {
   const waiting =
-    (numberOf(now, 'etcd_server_proposals_pending') ?? 0) +
-    (numberOf(now, 'kvorum_reads_waiting') ?? 0);
+    (numberOf(now, ACTIVITY_METRICS.pendingWrites) ?? 0) +
+    (numberOf(now, ACTIVITY_METRICS.waitingReads) ?? 0);
   const present = {
     waiting,
-    keyCount: numberOf(now, 'etcd_debugging_mvcc_keys_total'),
-    certificateEndSeconds: minimumOf(now, 'kvorum_certificate_end_seconds'),
+    keyCount: numberOf(now, ACTIVITY_METRICS.keys),
+    certificateEndSeconds: minimumOf(now, ACTIVITY_METRICS.certificateEnd),
   };
   if (before === undefined) return withoutUndefined(present);
   const quantile = (name: string, part: number, type?: string): number | undefined =>
     quantileOf(before, now, name, part, type === undefined ? undefined : ['type', type]);
   return withoutUndefined({
     ...present,
-    appliedRate: rateOf(before, now, 'etcd_server_proposals_applied_total'),
-    revisionRate: rateOf(before, now, 'etcd_debugging_mvcc_current_revision'),
-    readRate: rateOf(before, now, 'etcd_mvcc_range_total'),
-    refusedRate: rateOf(before, now, 'kvorum_refused_requests_total'),
+    appliedRate: rateOf(before, now, ACTIVITY_METRICS.applied),
+    revisionRate: rateOf(before, now, ACTIVITY_METRICS.revision),
+    readRate: rateOf(before, now, ACTIVITY_METRICS.ranges),
+    refusedRate: rateOf(before, now, ACTIVITY_METRICS.refused),
     putP50: quantile(REQUESTS, 0.5, 'put'),
     putP99: quantile(REQUESTS, 0.99, 'put'),
     readP99: quantile(REQUESTS, 0.99, 'range'),
-    syncP99: quantile('etcd_disk_wal_fsync_duration_seconds', 0.99),
-    loopP99: quantile('kvorum_event_loop_delay_seconds', 0.99),
+    syncP99: quantile(ACTIVITY_METRICS.syncs, 0.99),
+    loopP99: quantile(ACTIVITY_METRICS.loopDelays, 0.99),
   });
 }
 

@@ -26,7 +26,7 @@ import type { ClientStreams, OpenRequest } from './client-streams.ts';
 import { observe } from './observe.ts';
 import { serveSnapshot } from './snapshot-download.ts';
 import { standingOf } from './standing.ts';
-import { metricsOf, statusOf } from './status.ts';
+import { activityMetricsOf, metricsOf, statusOf } from './status.ts';
 
 /** All that serves one client connection. */
 export type Client = {
@@ -68,6 +68,7 @@ const HANDLERS: { readonly [Each in DirectRequest as Each['type']]: Handler<Each
   [FrameType.Status]: ({ member }, responder, id) =>
     responder.respond(id, { type: FrameType.Status, body: statusOf(member) }),
   [FrameType.Metrics]: answer((member) => ({ families: metricsOf(member) })),
+  [FrameType.Activity]: answer((member) => ({ families: activityMetricsOf(member) })),
   [FrameType.Observe]: answer((member) => observe(member, member.ticker)),
   [FrameType.Standing]: answer((member, _request, { principal }) =>
     standingOf(member, member.cluster.standing, principal),

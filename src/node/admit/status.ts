@@ -1,6 +1,6 @@
 /** Reports a member's status and metrics, which draw on all of its parts. */
 
-import type { MetricFamily } from '../../../include/metrics.ts';
+import { ACTIVITY_METRICS, type MetricFamily, MetricKind } from '../../../include/metrics.ts';
 import type { NodeStatus } from '../../../include/node.ts';
 import { reportAlarms } from '../../base/alarms.ts';
 import { clientFamilies } from '../clients/client-families.ts';
@@ -16,6 +16,18 @@ export function metricsOf(member: Member): MetricFamily[] {
     ...clientFamilies(clients, options.limits.limitLabels),
     ...options.collectExternalMetrics(),
   ];
+}
+
+/** Returns the ACTIVITY_METRICS, without descriptions and empty histograms. */
+export function activityMetricsOf(member: Member): MetricFamily[] {
+  const names: readonly string[] = Object.values(ACTIVITY_METRICS);
+  return metricsOf(member)
+    .filter(({ name }) => names.includes(name))
+    .map((family) =>
+      family.kind === MetricKind.Histogram
+        ? { ...family, help: '', samples: family.samples.filter(({ sum }) => sum > 0) }
+        : { ...family, help: '' },
+    );
 }
 
 /** Returns this member's status. */

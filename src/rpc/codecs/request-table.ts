@@ -510,6 +510,14 @@ export const REQUESTS = {
     permission: 'root',
     audit: { name: 'metrics', isChange: false },
   },
+  [FrameType.Activity]: {
+    request: undefined,
+    reply: withHeader(METRICS_REPLY),
+    ...NODE_REQUEST,
+    admission: 'store',
+    permission: 'root',
+    audit: { name: 'activity', isChange: false },
+  },
   [FrameType.LogLevel]: {
     request: maintenance.LOG_LEVEL,
     reply: HEADER,

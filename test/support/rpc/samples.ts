@@ -283,6 +283,7 @@ const requests: Sample<unknown>[] = [
   request('SESSION_END', FrameType.SessionEnd, (random) => ({ session: drawCounter(random) })),
   request('SESSION_LIST', FrameType.SessionList, (random) => ({ from: drawCounter(random) })),
   request('METRICS', FrameType.Metrics, nothing),
+  request('ACTIVITY', FrameType.Activity, nothing),
   request('OBSERVE', FrameType.Observe, nothing),
   request('TIMES', FrameType.Times, (random) => ({
     atMs: drawCounter(random),

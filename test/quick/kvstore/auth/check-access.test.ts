@@ -112,6 +112,7 @@ const REFUSED: readonly (readonly [name: string, request: OwnRequest])[] = [
   ['a hash', { type: FrameType.HashKv, body: { revision: 0 } }],
   ['a leadership transfer', { type: FrameType.MoveLeader, body: { target: 1 } }],
   ['the metrics', { type: FrameType.Metrics }],
+  ['the activity', { type: FrameType.Activity }],
   ['observing a member', { type: FrameType.Observe }],
 ];
 

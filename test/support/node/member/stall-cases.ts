@@ -274,6 +274,7 @@ export const CASES: readonly {
   [FrameType.Observe, { all: plain }],
   // PREFIX_QUOTAS_MAX and RATE_LIMITS_MAX.
   [FrameType.Metrics, { all: allow(2, plain) }],
+  [FrameType.Activity, { all: allow(2, plain) }],
   [FrameType.LogTail, { all: plain }],
   [FrameType.LogLevel, { error: of({ level: 'error' }) }],
   [FrameType.AlarmList, { all: plain }],

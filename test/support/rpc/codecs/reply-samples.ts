@@ -108,6 +108,7 @@ export const REPLY_SAMPLES: Sample<unknown>[] = [
     false,
   ),
   reply('METRICS', FrameType.Metrics, drawMetricsReply),
+  reply('ACTIVITY', FrameType.Activity, drawMetricsReply),
   reply('OBSERVE', FrameType.Observe, drawObserveReply),
   reply('STANDING', FrameType.Standing, drawStandingReply),
   reply('TIMES', FrameType.Times, (random) => ({
