@@ -34,7 +34,7 @@ export const MEMORY_SPARE_BYTES: number = 128 * MIB;
 /** Bytes up to which a response or a batch of events does not wait for other clients to read. */
 export const SMALL_MESSAGE_BYTES: number = 16 * 1024;
 
-/** Milliseconds between two measurements of a member's memory. */
+/** Milliseconds between two measurements of a member's memory, near its limit. */
 export const MEMORY_CHECK_MS = 50;
 
 /** Work of unanswered writes in the log at which a leader with low memory holds others back. */

@@ -13,7 +13,7 @@ import { Spare } from './spare-memory.ts';
 export const BALLAST_BLOCK_BYTES: number = 64 * 1024 * 1024;
 
 /** Full collections that are closer together than this add a block. */
-export const COLLECTION_GAP_MS_MIN = 1_000;
+export const COLLECTION_GAP_MS_MIN = 4_000;
 
 /** Full collections that are further apart than this remove a block. */
 export const COLLECTION_GAP_MS_MAX: number = 4 * COLLECTION_GAP_MS_MIN;

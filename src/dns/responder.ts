@@ -13,6 +13,7 @@ import {
   DNS_UDP_BYTES_PLAIN,
 } from '../../include/dns.ts';
 import type { Clock } from '../base/clock.ts';
+import { countServed } from '../base/served-count.ts';
 import { type LookupResult, lookUp, type Names, Rcode } from './lookup.ts';
 import {
   adaptCachedResponse,
@@ -87,6 +88,7 @@ export class Responder {
   }
 
   #respond(bytes: Buffer, query: Query): Buffer {
+    countServed();
     const rcode =
       query.rcode === Rcode.Ok && !this.#options.isFresh() ? Rcode.ServerFailure : query.rcode;
     if (rcode !== Rcode.Ok) return writeResponse(bytes, query, '', errorResult(rcode));

@@ -20,6 +20,7 @@ import {
 } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
 import { memoryBudget } from '../../base/memory.ts';
+import { countServed } from '../../base/served-count.ts';
 import { MemberClient, type MemberClientOptions } from '../../client/routing/member-client.ts';
 import type { ResponseHeader } from '../../etcd/schema/header.ts';
 import { ProtectedKeys } from '../../rpc/codecs/protected-keys.ts';
@@ -176,6 +177,7 @@ export class NodeClient extends MemberClient {
     reject: (error: KvorumError) => void,
     timeoutMs: number,
   ): () => void {
+    countServed();
     const settle = (reply: Reply): void => {
       assert(reply.type === request.type, 'a response has the type of its request', reply.type);
       this.recordHeader(reply.body);
@@ -235,6 +237,7 @@ export class NodeClient extends MemberClient {
 
   /** Builds the header of an unsolicited response, using the latest known term. */
   headerAt(revision: number): ResponseHeader {
+    countServed();
     return this.header({ revision, term: this.#term });
   }
 }

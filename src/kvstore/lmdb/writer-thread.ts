@@ -31,8 +31,8 @@ export type LmdbWriteReply = { readonly message: string; readonly code: unknown 
 /** Initial size of the buffer for encoding a record. It grows as needed. */
 const SCRATCH_BYTES = 16 * 1024;
 
-/** A flush of at least this many bytes is followed by a full collection, after COLLECTION_MS. */
-const COLLECTION_BYTES_MIN = 1024 * 1024;
+/** Flushes that add up to this many bytes are followed by a collection, after COLLECTION_MS. */
+const COLLECTION_BYTES_MIN = 8 * 1024 * 1024;
 const COLLECTION_MS = 5_000;
 
 /** Added to this thread's nice value. Nothing waits for the thread as long as it keeps up. */
@@ -45,6 +45,7 @@ checkSameFile(path, identity);
 const clock = createSystemClock();
 const file = joinLmdbTrees(path);
 let isCollectionDue = false;
+let uncollectedBytes = 0;
 let scratch = Buffer.allocUnsafeSlow(SCRATCH_BYTES);
 const report = (what: LmdbWriteReply): void => parentPort?.postMessage(what);
 parentPort?.on('message', (request: LmdbWriteRequest) => {
@@ -53,7 +54,8 @@ parentPort?.on('message', (request: LmdbWriteRequest) => {
     void file.root.close().then(() => report(0));
     return;
   }
-  if (request.sizeBytes >= COLLECTION_BYTES_MIN) collectLater();
+  uncollectedBytes += request.sizeBytes;
+  if (uncollectedBytes >= COLLECTION_BYTES_MIN) collectLater();
   try {
     report(writeAll(file, request));
   } catch (error) {
@@ -81,6 +83,7 @@ function collectLater(): void {
   isCollectionDue = true;
   clock.after(COLLECTION_MS, () => {
     isCollectionDue = false;
+    uncollectedBytes = 0;
     collectGarbage();
   });
 }

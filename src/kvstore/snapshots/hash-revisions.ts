@@ -67,7 +67,7 @@ function* hashUpTo(
   let hash = crc32(encodeRevisionKey(revision, 0));
   for (;;) {
     let last: Buffer | undefined;
-    state.map.scan(Table.Revisions, { from, to, reverse: false }, (key, record) => {
+    state.map.scan(Table.Revisions, { from, to, reverse: false, lends: true }, (key, record) => {
       if (isSwept(state) || survivesSweep(state, key, record))
         hash = crc32(record, crc32(key, hash));
       pace.visitsLeft -= 1;

@@ -18,6 +18,12 @@ import type { Clock } from '../../base/clock.ts';
 /** Milliseconds between two warnings. */
 const WARNING_MS = 600_000;
 
+/** The longest time between two measurements, in milliseconds. */
+const CHECK_MS_MAX = 2_000;
+
+/** A process is assumed to grow no faster than this, so one far from its limit measures rarely. */
+const GROWTH_BYTES_PER_MS_MAX = 1024 * 1024;
+
 /** Growth in bytes that is worth another trim. */
 export const TRIM_GROWTH_BYTES: number = 8 * 1024 * 1024;
 
@@ -28,7 +34,7 @@ export class MemoryPressure {
   readonly #log: Log;
   readonly #trim: (() => Promise<unknown>) | undefined;
   #isHigh = false;
-  #checkedMs = Number.NEGATIVE_INFINITY;
+  #dueMs = Number.NEGATIVE_INFINITY;
   #warnedMs = Number.NEGATIVE_INFINITY;
   /** The most spare memory since the last trim. */
   #spareBytesMax = Number.POSITIVE_INFINITY;
@@ -56,9 +62,10 @@ export class MemoryPressure {
   /** Measures, at most every MEMORY_CHECK_MS. Call it regularly, because reads take memory too. */
   check(): void {
     const nowMs = this.#clock.nowMs();
-    if (nowMs - this.#checkedMs < MEMORY_CHECK_MS) return;
-    this.#checkedMs = nowMs;
+    if (nowMs < this.#dueMs) return;
     const spareBytes = this.#measureSpareBytes();
+    const safeMs = (spareBytes - MEMORY_SPARE_BYTES) / GROWTH_BYTES_PER_MS_MAX;
+    this.#dueMs = nowMs + Math.min(Math.max(MEMORY_CHECK_MS, safeMs), CHECK_MS_MAX);
     this.#spareBytesMax = Math.max(this.#spareBytesMax, spareBytes);
     this.#isHigh = spareBytes < MEMORY_SPARE_BYTES;
     if (!this.#isHigh) return;

@@ -3,18 +3,27 @@
  *
  * V8's memory reducer shrinks the heap by itself. But it starts only when the heap has grown, and
  * buffers are outside the heap, so a load of large values or lists would stay in memory.
+ *
+ * A forced collection pauses the thread and discards compiled code. While clients are served, it
+ * therefore runs only if memory is short.
  */
 
 import { getHeapStatistics } from 'node:v8';
+import { MEMORY_SPARE_BYTES } from '../../../include/memory.ts';
 import type { Clock } from '../../base/clock.ts';
 import { collectGarbage } from '../../base/collect-garbage.ts';
+import { anonymousBytes } from '../../base/memory-use.ts';
+import { servedCount } from '../../base/served-count.ts';
 import { dropSpareMemory } from '../../base/spare-memory.ts';
 
 /** Milliseconds between two checks. A thread releases after one whole period of idling. */
 export const IDLE_CHECK_MS = 20_000;
 
-/** A thread is idle while its event loop works for less than this fraction of the time. */
+/** A thread has no load while its event loop works for less than this share of the time. */
 const IDLE_FRACTION = 0.1;
+
+/** Requests per check that health probes and monitoring make, and that do not count as clients. */
+const PROBES_MAX = 20;
 
 /** Growth of a thread's buffers that is worth the pause of a full collection. */
 export const RELEASE_BYTES_MIN: number = 16 * 1024 * 1024;
@@ -24,36 +33,49 @@ export type ReleasedThread = {
   /** Returns the time for which the event loop has worked so far. */
   readonly activeMs: () => number;
   readonly bufferBytes: () => number;
-  readonly release: () => void;
+  readonly servedCount: () => number;
+  /** Returns the memory of the whole process. */
+  readonly processBytes: () => number;
+  readonly dropSpareMemory: () => void;
+  readonly collectGarbage: () => void;
 };
 
 const THIS_THREAD: ReleasedThread = {
   activeMs: () => performance.eventLoopUtilization().active,
   bufferBytes: () => getHeapStatistics().external_memory,
-  release: () => {
-    dropSpareMemory();
-    collectGarbage();
-  },
+  servedCount,
+  processBytes: anonymousBytes,
+  dropSpareMemory,
+  collectGarbage,
 };
 
 /** Releases when the thread is idle, if it has been busy or its buffers have grown since. */
 export function releaseWhenIdle(
   clock: Pick<Clock, 'every'>,
+  limitBytes: number,
   thread: ReleasedThread = THIS_THREAD,
 ): void {
-  let lastActiveMs = thread.activeMs();
+  let last = { activeMs: thread.activeMs(), count: thread.servedCount(), isBusy: false };
   let leastBytes = thread.bufferBytes();
   // V8 does not count shared memory, so the slabs that writes leave behind show only as work.
-  let wasBusy = false;
+  let hasBeenBusy = false;
   clock.every(IDLE_CHECK_MS, () => {
-    const [activeMs, bytes] = [thread.activeMs(), thread.bufferBytes()];
-    const isIdle = activeMs - lastActiveMs < IDLE_FRACTION * IDLE_CHECK_MS;
-    lastActiveMs = activeMs;
+    const [activeMs, count, bytes] = [
+      thread.activeMs(),
+      thread.servedCount(),
+      thread.bufferBytes(),
+    ];
+    const isBusy = activeMs - last.activeMs >= IDLE_FRACTION * IDLE_CHECK_MS;
+    const isServing = count - last.count > PROBES_MAX;
+    if (last.isBusy && !isBusy) thread.dropSpareMemory();
+    last = { activeMs, count, isBusy };
     leastBytes = Math.min(leastBytes, bytes);
-    const isDue = isIdle && (wasBusy || bytes - leastBytes >= RELEASE_BYTES_MIN);
-    wasBusy = !isIdle;
-    if (!isDue) return;
-    thread.release();
+    hasBeenBusy ||= isBusy;
+    if (isBusy || !(hasBeenBusy || bytes - leastBytes >= RELEASE_BYTES_MIN)) return;
+    if (isServing && limitBytes - thread.processBytes() >= MEMORY_SPARE_BYTES) return;
+    thread.dropSpareMemory();
+    thread.collectGarbage();
+    hasBeenBusy = false;
     leastBytes = thread.bufferBytes();
   });
 }

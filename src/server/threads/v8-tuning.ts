@@ -24,7 +24,7 @@ import type { Limits } from '../../../include/limits.ts';
 import { createBallastSizer } from '../../base/ballast.ts';
 import { type Clock, createSystemClock } from '../../base/clock.ts';
 import { mappableBytes } from '../../base/mappable-bytes.ts';
-import { memoryBudget } from '../../base/memory.ts';
+import { detectMemoryBytes, memoryBudget } from '../../base/memory.ts';
 import { collectionKindOf } from '../../base/memory-use.ts';
 import { releaseWhenIdle } from './release-when-idle.ts';
 
@@ -113,7 +113,7 @@ export function tuneV8(
     for (const flag of flags) setFlagsFromString(flag);
     // Under `ulimit -v`, the store needs most of the spare address space.
     keepBallast(Math.min(ballast, 2 * responseBytesMax, mappableBytes() / 16));
-    releaseWhenIdle(clock);
+    releaseWhenIdle(clock, Math.min(memoryBytes, detectMemoryBytes()));
   });
 }
 

@@ -84,3 +84,18 @@ t.test(
     t.strictSame(counts, [0, 1, 1, 2]);
   },
 );
+
+t.test('a member measures rarely while it is far from its limit', async (t) => {
+  const countPerSecond = (spareBytes) => {
+    const clock = new ManualClock();
+    const times = [];
+    const measure = () => times.push(clock.nowMs()) && spareBytes;
+    const pressure = new MemoryPressure(measure, clock, NO_LOG);
+    for (let ms = 0; ms < 1_000; ms += MEMORY_CHECK_MS) {
+      pressure.check();
+      clock.advance(MEMORY_CHECK_MS);
+    }
+    return times.length;
+  };
+  t.strictSame([2 ** 31, MEMORY_SPARE_BYTES].map(countPerSecond), [1, 1_000 / MEMORY_CHECK_MS]);
+});
