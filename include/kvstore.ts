@@ -143,6 +143,9 @@ export const FLUSH_MS = 500;
 /** Replaces FLUSH_MS while many writes keep arriving, so that more of them share each page. */
 export const FLUSH_BUSY_MS = 2_000;
 
+/** Replaces FLUSH_MS while writes keep arriving and add up to less than FLUSH_BUDGET_BYTES_MIN. */
+export const FLUSH_TRICKLE_MS = 15_000;
+
 /** Maximum revisions visited per compaction step, which takes 1 to 2 ms. */
 export const COMPACT_STEP_REVISIONS_MAX = 250;
 

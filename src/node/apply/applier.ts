@@ -24,6 +24,7 @@ import { ErrorCode, FrameType, type LoggedCommand } from '../../../include/rpc.t
 import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
 import { Ring } from '../../base/ring.ts';
+import { countServed } from '../../base/served-count.ts';
 import { decodeCommand } from '../../rpc/codecs/command.ts';
 import type { Expiry } from '../leases/expiry.ts';
 import type { MemberMaintenance } from '../maintenance/maintenance.ts';
@@ -35,6 +36,7 @@ import {
 } from '../state-machine/apply-command.ts';
 import { applyStamp } from '../state-machine/stamp.ts';
 import { unwrapCommand } from '../state-machine/unwrap-command.ts';
+import type { FlushInterval } from './flush-interval.ts';
 import type { FlushPacer } from './flush-pacer.ts';
 import { KeyPrefetcher } from './key-prefetcher.ts';
 import {
@@ -54,6 +56,7 @@ export type ApplierOptions = Pick<
   readonly slowApplyMs: number;
   readonly replies: WriteReplies;
   readonly flushPacer: Pick<FlushPacer, 'mayApply'>;
+  readonly flushInterval: Pick<FlushInterval, 'entryApplied'>;
   readonly expiry: Pick<Expiry, 'lessor'> & { readonly pacer: Pick<Expiry['pacer'], 'applied'> };
   readonly maintenance: Pick<MemberMaintenance, 'beginCheck'>;
   readonly membership: {
@@ -112,7 +115,7 @@ export class Applier {
    */
   run(): void {
     if (this.#waiting.count === 0) return;
-    const { store, clock, metrics, slowApplyMs, flushPacer } = this.#options;
+    const { store, clock, metrics, slowApplyMs, flushPacer, flushInterval } = this.#options;
     if (!store.isHalted()) this.#prefetcher.run(this.#waiting.peek()!.index);
     let beganMs = clock.nowMs();
     const untilMs = beganMs + APPLY_SLICE_MS;
@@ -129,6 +132,8 @@ export class Applier {
       this.#nextCommand = undefined;
       this.#waiting.shift();
       const nowMs = this.#apply(entry, command, beganMs);
+      countServed();
+      flushInterval.entryApplied(entry, command, nowMs);
       if (nowMs - beganMs >= slowApplyMs) metrics.slowApplies += 1;
       if (nowMs >= untilMs) return;
       beganMs = nowMs;

@@ -10,24 +10,19 @@
  *
  * A burst early in a flush is thus not delayed. If the flush is late, writers slow down gradually
  * and never stop. Under sustained load, every flush takes about FLUSH_TARGET_MS.
- *
- * While many writes keep arriving, a flush waits FLUSH_BUSY_MS instead of FLUSH_MS. That needs
- * ample disk space, because unflushed writes count several times against the free space.
  */
 
 import {
   FLUSH_BUDGET_BYTES_MIN,
   FLUSH_BUDGET_BYTES_START,
-  FLUSH_BUSY_MS,
   FLUSH_BYTES,
-  FLUSH_MS,
   FLUSH_TARGET_MS,
   type Store,
   UNFLUSHED_BYTES_MAX,
 } from '../../../include/kvstore.ts';
 import type { Clock } from '../../base/clock.ts';
-import type { DiskSpace } from '../disk/disk-space.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
+import type { FlushInterval } from './flush-interval.ts';
 
 /** The budget is at most this many times the last flush, because the workload may change. */
 const GROWTH_MAX = 2;
@@ -47,12 +42,6 @@ const PENDING_SHARE = 1 / 16;
 /** Milliseconds after which one write proceeds anyway. One large write can exceed an allowance. */
 const PAUSE_MS_MAX = 50;
 
-/** The part of the smallest budget from which unflushed writes count as many. */
-const BUSY_SHARE = 1 / 8;
-
-/** Milliseconds without a write after which the store no longer counts as busy. */
-const QUIET_MS = 100;
-
 /** Milliseconds between pumps while something waits for the allowance to grow. */
 const RETRY_MS = 2;
 
@@ -63,7 +52,7 @@ const OVERDUE_MS = 10_000;
 export type FlushPacerOptions = {
   readonly store: Pick<Store, 'flushIfDue' | 'unflushedBytes' | 'lastCommitMs'>;
   readonly clock: Pick<Clock, 'nowMs' | 'after'>;
-  readonly space: Pick<DiskSpace, 'isAmple'>;
+  readonly interval: Pick<FlushInterval, 'dueMs' | 'flushBegan' | 'dataRemoved'>;
   /** While memory is low, the budget stays at its minimum. */
   readonly pressure: { readonly isHigh: boolean };
   readonly metrics: Pick<NodeMetrics, 'flushes' | 'commits'>;
@@ -87,8 +76,6 @@ export class FlushPacer {
   #admittedMs = Number.NEGATIVE_INFINITY;
   /** The unflushed bytes at which applying last paused, and when it did. */
   #pause = { sizeBytes: -1, sinceMs: 0 };
-  /** The unflushed bytes in the last pump, and when they last changed. */
-  readonly #growth = { sizeBytes: 0, atMs: 0 };
   /** Whether a write has had to wait for the flush in progress. */
   #hasDelayedWrite = false;
   #isRetryDue = false;
@@ -102,12 +89,12 @@ export class FlushPacer {
 
   /** Starts a flush if one is due. Call it in every pump. */
   run(): void {
-    const { store, clock, metrics, schedulePump, onFatal } = this.#options;
+    const { store, clock, interval, metrics, schedulePump, onFatal } = this.#options;
     const beganMs = clock.nowMs();
     const sizeBytes = store.unflushedBytes();
-    const dueMs = this.#isBusy(sizeBytes, beganMs) ? FLUSH_BUSY_MS : FLUSH_MS;
-    const flushing = store.flushIfDue(beganMs, this.#dueBytes, dueMs);
+    const flushing = store.flushIfDue(beganMs, this.#dueBytes, interval.dueMs(beganMs));
     if (flushing === undefined) return;
+    interval.flushBegan();
     this.#beganMs = beganMs;
     this.#removedBytes = 0;
     this.#hasDelayedWrite = false;
@@ -166,10 +153,12 @@ export class FlushPacer {
 
   /** Runs a step of background removal, and keeps its writes from counting against clients. */
   remove<T>(step: () => T): T {
-    const { store } = this.#options;
+    const { store, clock, interval } = this.#options;
     const beforeBytes = store.unflushedBytes();
     const result = step();
-    this.#removedBytes += store.unflushedBytes() - beforeBytes;
+    const writtenBytes = store.unflushedBytes() - beforeBytes;
+    this.#removedBytes += writtenBytes;
+    if (writtenBytes > 0) interval.dataRemoved(clock.nowMs());
     return result;
   }
 
@@ -182,14 +171,6 @@ export class FlushPacer {
   /** Unflushed bytes that start a flush. */
   get #dueBytes(): number {
     return Math.min(this.#budgetBytes, FLUSH_BYTES);
-  }
-
-  #isBusy(sizeBytes: number, nowMs: number): boolean {
-    const growth = this.#growth;
-    if (sizeBytes !== growth.sizeBytes) growth.atMs = nowMs;
-    growth.sizeBytes = sizeBytes;
-    const isMany = sizeBytes >= BUSY_SHARE * this.#budgetBytesMin;
-    return isMany && nowMs - growth.atMs < QUIET_MS && this.#options.space.isAmple;
   }
 
   #setBudget(sizeBytes: number): void {

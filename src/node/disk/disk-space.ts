@@ -6,7 +6,7 @@
  * Spare space is the free space minus what the store may still need: for the entries that it has
  * not flushed, and for deleting and compacting everything that it holds.
  *
- *   spare < 4 margins   the WAL is kept short
+ *   spare < 4 margins   space is tight: the WAL is kept short, and flushes are frequent
  *   spare < 1 margin    the disk is low; maintenance/fitness.ts decides what follows
  *
  * A cleanup returns nothing to the file system until the store is defragmented. The threshold
@@ -33,7 +33,7 @@ const CLEANUP_BYTES_MAX = 1024 * MIB;
 const CLEANUP_BYTES_PER_RECORD = 16 * 1024;
 
 /** A flush allocates three times its size in advance (lmdb/preallocate.ts), then keeps it once. */
-const FLUSH_FACTOR = 4;
+export const FLUSH_FACTOR = 4;
 
 /** With this much free space, unflushed entries cannot matter and are not counted. */
 const AMPLE_BYTES = 8192 * MIB;
@@ -106,6 +106,11 @@ export class DiskSpace {
   /** Whether so much is free that unflushed entries cannot matter. */
   get isAmple(): boolean {
     return this.#isAmple;
+  }
+
+  /** Whether the disk is low, or nearly so. */
+  get isTight(): boolean {
+    return this.#isLow || this.#logBytesMax !== Number.POSITIVE_INFINITY;
   }
 
   /** Bytes of old entries, and of one segment, that the WAL may keep; usually unlimited. */

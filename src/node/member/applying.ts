@@ -25,7 +25,7 @@ export type Applying = {
 /** Creates a member's apply path. */
 export function createApplying(
   member: MemberLoop,
-  { proposals, flushPacer }: WritePath,
+  { proposals, flushPacer, flushInterval }: WritePath,
   { expiry, maintenance, throttle }: Background,
   membership: Membership,
   latency: RequestLatency,
@@ -39,6 +39,7 @@ export function createApplying(
     slowApplyMs: options.limits.slowApplyMs,
     replies,
     flushPacer,
+    flushInterval,
     expiry,
     maintenance,
     membership,

@@ -1,8 +1,10 @@
 /** The part of a member that takes a write from its admission into the Raft log. */
 
 import { PIPELINE_WORK_MAX, REQUEST_WORK } from '../../../include/fairness.ts';
+import { FLUSH_BUDGET_BYTES_MIN } from '../../../include/kvstore.ts';
 import { MEMORY_LOW_BATCH_BYTES } from '../../../include/memory.ts';
 import type { Command, ErrorCode, OnceCommand } from '../../../include/rpc.ts';
+import { FlushInterval } from '../apply/flush-interval.ts';
 import { FlushPacer } from '../apply/flush-pacer.ts';
 import { V2Clock } from '../leases/v2-clock.ts';
 import { Versions } from '../peers/versions.ts';
@@ -26,6 +28,7 @@ export type WritePath = {
   readonly versions: Versions;
   /** Holds writes back while the store's flushes fall behind. */
   readonly flushPacer: FlushPacer;
+  readonly flushInterval: FlushInterval;
   readonly v2Clock: V2Clock;
 };
 
@@ -56,10 +59,14 @@ export function createWritePath(
     protocolVersion,
     propose: (command) => proposer.propose(command),
   });
+  const flushInterval = new FlushInterval(
+    { store, space, logKept: options.logKept, quotaBytes: options.maintenance.quotaBytes },
+    flushBudgetBytesMin ?? FLUSH_BUDGET_BYTES_MIN,
+  );
   const flushPacer = new FlushPacer({
     store,
     clock,
-    space,
+    interval: flushInterval,
     pressure,
     metrics,
     flushBudgetBytesMin,
@@ -81,5 +88,5 @@ export function createWritePath(
       else proposer.proposeFor(responder, id, write.data, write.command);
     },
   });
-  return { queue, proposer, proposals, versions, flushPacer, v2Clock };
+  return { queue, proposer, proposals, versions, flushPacer, flushInterval, v2Clock };
 }

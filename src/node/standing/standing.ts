@@ -67,7 +67,7 @@ const BEHIND_DETAIL = `${NO_LEADER_TEXT}: this member has not caught up with its
 /** What a Standing needs from its member. */
 export type StandingOptions = {
   readonly raft: core.Raft;
-  readonly store: Pick<Store, 'applied' | 'revision' | 'auth' | 'quotas' | 'v2'>;
+  readonly store: Pick<Store, 'applied' | 'isHalted' | 'revision' | 'auth' | 'quotas' | 'v2'>;
   readonly transport: Pick<Transport, 'peers'>;
   readonly directory: IncarnationStorage;
   readonly clock: Pick<Clock, 'nowMs'>;
@@ -98,6 +98,8 @@ export class Standing {
   #awaitsAdmission: boolean;
   /** An index that the store must reach, of a later configuration or a served write; or 0. */
   #awaitedIndex: LogIndex = 0;
+  /** The commit index at the start, until the store has reached it or has halted; then 0. */
+  #replayEndIndex: LogIndex = 0;
   /** When the directory was last checked to be at its path. */
   #placeCheckedMs = Number.NEGATIVE_INFINITY;
 
@@ -115,6 +117,9 @@ export class Standing {
     // `raft.claim` is undefined if the member's protocol version has no incarnations.
     this.#awaitsAdmission =
       raft.claim !== undefined && (isRejoining || !(isRecorded || isUpgraded || isStandalone));
+    // Before a crash, the member has served entries that the store had not flushed.
+    const commitIndex = core.commitIndex(raft);
+    if (commitIndex > options.store.applied().index) this.#replayEndIndex = commitIndex;
     // A conflict from an earlier run stops the member again. Conflicts belong to the protocol with
     // incarnations, so a member without them ignores the file, as release 0.2 does.
     const conflict = raft.claim && directory.conflict();
@@ -151,7 +156,8 @@ export class Standing {
 
   /** Whether the store may lack writes that this member has served, or a change of members. */
   get isBehind(): boolean {
-    return this.#conflict === undefined && (this.#awaitsAdmission || this.#awaitedIndex > 0);
+    const awaitsIndex = this.#awaitedIndex > 0 || this.#replayEndIndex > 0;
+    return this.#conflict === undefined && (this.#awaitsAdmission || awaitsIndex);
   }
 
   /** Whether no client has stored anything in the log or the store. */
@@ -290,6 +296,7 @@ export class Standing {
     // The held requests read the store, so an admission that is only in the log is not enough.
     const { index, configuration } = store.applied();
     if (index >= this.#awaitedIndex) this.#awaitedIndex = 0;
+    if (index >= this.#replayEndIndex || store.isHalted()) this.#replayEndIndex = 0;
     if (!this.#awaitsAdmission) return;
     const record = core.incarnationRecord(configuration, raft.id);
     const isAdmitted = record?.incarnation === this.own.incarnation && record.isAdmitted;

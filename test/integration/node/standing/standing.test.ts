@@ -579,3 +579,28 @@ t.test('a store is never flushed into the file of a volume that appears later', 
   await store.close().catch(() => {});
   t.ok(readFileSync(storeFileOf(path)).equals(before));
 });
+
+t.test('a restarted member serves no read before it has replayed its WAL', async (t) => {
+  const cluster = await startThree(t);
+  const file = storeFileOf(cluster.directoryOf(2));
+  await stop(cluster, 2);
+  cpSync(file, `${file}.flushed`);
+  await cluster.startNode(2);
+  const client = cluster.client([0]);
+  await Promise.all(Array.from({ length: 2_000 }, () => client.put('other', '')));
+  await client.put('k', 'new');
+  t.equal(await read(cluster, 2, 'k'), 'new');
+  await stop(cluster, 2, 1, 0);
+  renameSync(`${file}.flushed`, file);
+
+  await cluster.startNode(2);
+  const request = {
+    ...healthProbe(true),
+    key: Buffer.from('k'),
+    keysOnly: false,
+    countOnly: false,
+  };
+  const outcome = readLocally(memberOf(cluster, 2), request);
+  await until(() => outcome.reply ?? outcome.code);
+  t.equal(String(outcome.reply?.body.kvs[0].value), 'new', 'and it needs no leader for that');
+});

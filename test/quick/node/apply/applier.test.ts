@@ -75,6 +75,7 @@ async function createStage(t: Test, lookMs = 0, location = createMemoryLocation(
     ...common,
     slowApplyMs: 100,
     replies: writeReplies,
+    flushInterval: { entryApplied: () => {} },
     flushPacer: { mayApply: () => true },
     expiry: { lessor, pacer: { applied: () => {} } },
     maintenance: { beginCheck: () => {} },

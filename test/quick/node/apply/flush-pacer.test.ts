@@ -4,7 +4,6 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import t from 'tap';
 import {
   FLUSH_BUDGET_BYTES_MIN,
-  FLUSH_BUSY_MS,
   FLUSH_BYTES,
   FLUSH_MS,
   FLUSH_TARGET_MS,
@@ -36,7 +35,7 @@ function start(bytesPerMs: number, fixedMs = 0, flushBudgetBytesMin?: number) {
   const pacer = new FlushPacer({
     store: { flushIfDue, unflushedBytes: () => state.unflushedBytes, lastCommitMs: () => 0 },
     clock,
-    space: { isAmple: true },
+    interval: { dueMs: () => FLUSH_MS, flushBegan: () => {}, dataRemoved: () => {} },
     pressure,
     flushBudgetBytesMin,
     metrics: new NodeMetrics(),
@@ -177,35 +176,4 @@ t.test('between flushes, removal pauses at the largest flush size', async (t) =>
   const { state, pacer } = start(1);
   state.unflushedBytes = FLUSH_BYTES;
   t.strictSame([pacer.mayRemove(), pacer.mayApply()], [false, true]);
-});
-
-t.test('a flush waits longer only while many writes arrive on an ample disk', async (t) => {
-  const clock = new ManualClock();
-  const space = { isAmple: true };
-  const state = { sizeBytes: 0, dueMs: 0 };
-  const flushIfDue = (_nowMs: number, _dueBytes = 0, dueMs = 0): undefined => {
-    state.dueMs = dueMs;
-  };
-  const pacer = new FlushPacer({
-    store: { flushIfDue, unflushedBytes: () => state.sizeBytes, lastCommitMs: () => 0 },
-    clock,
-    space,
-    pressure: { isHigh: false },
-    metrics: new NodeMetrics(),
-    schedulePump: () => {},
-    onFatal: (cause) => t.error(cause),
-  });
-  const dueMsAfter = (ms: number, writtenBytes: number): number => {
-    clock.advance(ms);
-    state.sizeBytes += writtenBytes;
-    pacer.run();
-    return state.dueMs;
-  };
-  t.equal(dueMsAfter(10, WRITE_BYTES), FLUSH_MS, 'few writes');
-  t.equal(dueMsAfter(10, 1_000 * WRITE_BYTES), FLUSH_BUSY_MS, 'many writes');
-  t.equal(dueMsAfter(50, 0), FLUSH_BUSY_MS, 'a short pause');
-  t.equal(dueMsAfter(50, 0), FLUSH_MS, 'the writes have stopped');
-  t.equal(dueMsAfter(10, WRITE_BYTES), FLUSH_BUSY_MS, 'the writes continue');
-  space.isAmple = false;
-  t.equal(dueMsAfter(10, WRITE_BYTES), FLUSH_MS, 'little free space');
 });
