@@ -41,6 +41,11 @@ const JOBS: Readonly<Record<string, GoJob>> = {
       { op: 'put', clientCount: 50, ...WATCHED },
     ],
   },
+  'Go list of 20,000 small keys, no limit': job(1, 'range', 1, {
+    prefix: 'small/',
+    keyCount: 20_000,
+  }),
+  'Go list of 50 MB, no limit': job(1, 'range', 1, { ...LIST, prefix: 'whole/', keyCount: 25_000 }),
 };
 
 /** Jobs that leave the cluster almost idle. Each load is a row of latencies. */

@@ -22,6 +22,7 @@ import { measureManyWatches } from './many-watches.ts';
 import { measureMigration } from './migration.ts';
 import { type Options, type Part, readOptions, USAGE } from './options.ts';
 import { measureRestart } from './restart.ts';
+import { measureRunningCost } from './running-cost.ts';
 import { measureScattered, scatteredTable } from './scattered.ts';
 import type { System } from './system.ts';
 import { defragmentTable, eventsTable, throughputTable, v2Table, watchesTable } from './table.ts';
@@ -118,6 +119,7 @@ async function measureAll(bench: Bench): Promise<void> {
   if (parts.has('continuous-backup')) console.log(await measureBackupCost(bench));
   if (parts.has('backup-memory')) console.log(await measureBackupMemory(bench));
   if (parts.has('migration')) console.log(await measureMigration(bench));
+  if (parts.has('running-cost')) console.log(await measureRunningCost(bench));
 }
 
 async function measureLines(bench: Bench): Promise<void> {

@@ -19,6 +19,9 @@ const VALUE_BYTES = [...Array(100).fill(1_000), ...Array(10).fill(30_000), 300_0
 
 const SAMPLE_MS = 20;
 
+/** Entries between etcd's Raft snapshots. A restart reads only the later ones into memory. */
+const SNAPSHOT_COUNT = 1_000;
+
 /** Measures the part `migration`, and returns its table. */
 export async function measureMigration({ options }: Bench): Promise<string> {
   const rows = [['migration from', 'MB', 'pause, ms', 'of that, the command', "etcd's extra MiB"]];
@@ -28,7 +31,11 @@ export async function measureMigration({ options }: Bench): Promise<string> {
       const teardowns: (() => unknown)[] = [];
       const owner = { teardown: (run: () => unknown): void => void teardowns.unshift(run) };
       try {
-        const site = await Site.start(owner, { etcd: file, ...kvorum });
+        const site = await Site.start(owner, {
+          etcd: file,
+          etcdFlags: [`--snapshot-count=${SNAPSHOT_COUNT}`],
+          ...kvorum,
+        });
         rows.push(
           [name, sizeMb, ...(await migrate(owner, site, sizeMb)).map(Math.round)].map(String),
         );
@@ -46,6 +53,7 @@ async function migrate(owner: Parameters<typeof Site.start>[0], site: Site, size
   await fill(site, 0, sizeMb / 2);
   await site.startCopy();
   await fill(site, sizeMb / 2, sizeMb);
+  await emptyHeaps(site);
   const holder = await startLockHolder(owner, site);
   const members = HOSTS.map((host) => site.process('etcd', host));
   const lowest = members.map(({ pid }) => memoryOf(pid).anonBytes);
@@ -85,4 +93,16 @@ async function fill(site: Site, fromMb: number, toMb: number): Promise<void> {
     });
     await member.call(KVService.Txn, { success });
   }
+}
+
+/**
+ * After the fill, etcd's Raft log holds the whole store in memory. Go lets garbage grow as large as
+ * that, whatever the requests are, which would hide what the migration needs.
+ */
+async function emptyHeaps(site: Site): Promise<void> {
+  const member = site.channel('etcd').member();
+  for (let count = 0; count <= SNAPSHOT_COUNT; count += 1)
+    await member.call(KVService.Put, { key: Buffer.from('small') });
+  await Promise.all(HOSTS.map((host) => site.process('etcd', host).stop('SIGTERM')));
+  await Promise.all(HOSTS.map((host) => site.startUnit('etcd', host)));
 }

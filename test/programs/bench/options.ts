@@ -21,6 +21,7 @@ export const PARTS = [
   'continuous-backup',
   'backup-memory',
   'migration',
+  'running-cost',
 ] as const;
 /** One of PARTS. */
 export type Part = (typeof PARTS)[number];
@@ -33,6 +34,7 @@ const ASKED_PARTS: ReadonlySet<Part> = new Set([
   'backup-memory',
   'defragment',
   'migration',
+  'running-cost',
 ]);
 
 const DEFAULT_PARTS = PARTS.filter((part) => !ASKED_PARTS.has(part));
@@ -72,6 +74,8 @@ export type Options = {
   readonly windowCount: number;
   /** Number of short-lived clients for the part `churn`. */
   readonly churnClientCount: number;
+  /** The window of the part `running-cost`, which spans several flushes. */
+  readonly costWindowMs: number;
   readonly failoverRounds: number;
   readonly restartRounds: number;
   /** Number of keys for the part `restart`. */
@@ -129,6 +133,7 @@ export function readOptions(args: string[]): Options | undefined {
     windowMs: quick ? 1_500 : 2_000,
     windowCount: readCount('windows', values.windows ?? (quick ? '1' : '6')),
     churnClientCount: quick ? 2_000 : 20_000,
+    costWindowMs: quick ? 15_000 : 60_000,
     failoverRounds: quick ? 3 : 10,
     restartRounds: quick ? 1 : 3,
     restartKeyCount: quick ? 100_000 : 1_000_000,

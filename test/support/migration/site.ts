@@ -43,6 +43,7 @@ export type SiteOptions = {
   /** The memory limit of each etcd member, which needs root. */
   readonly etcdMemoryMib?: number;
   readonly etcd?: string;
+  readonly etcdFlags?: readonly string[];
   readonly kvorum?: readonly string[];
 };
 
@@ -157,7 +158,7 @@ export class Site {
 
   /** Starts a member. Like a unit of the type `notify`, it has started once it serves. */
   async startUnit(unit: Unit, host: string): Promise<void> {
-    const { etcd = 'etcd', kvorum = COMMAND } = this.#options;
+    const { etcd = 'etcd', etcdFlags = [], kvorum = COMMAND } = this.#options;
     const peerOf = (each: string): string => `https://${each}:${this.#ports.get(UNITS[unit][1])}`;
     const { caFile, certFile, keyFile } = this.files('member');
     const tls = [`trusted-ca-file=${caFile}`, `cert-file=${certFile}`, `key-file=${keyFile}`];
@@ -169,6 +170,7 @@ export class Site {
       ...[`--listen-peer-urls=${peerOf(host)}`, `--initial-advertise-peer-urls=${peerOf(host)}`],
       `--initial-cluster=${HOSTS.map((each) => `${each}=${peerOf(each)}`)}`,
       ...[...tls, 'client-cert-auth'].flatMap((flag) => [`--${flag}`, `--peer-${flag}`]),
+      ...(unit === 'etcd' ? etcdFlags : []),
     ];
     const child = new Child(command, { cwd: join(this.directory, host) }).endWith(this.#owner);
     this.#running.set(`${unit} ${host}`, child);
