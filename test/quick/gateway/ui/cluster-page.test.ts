@@ -40,13 +40,9 @@ for (const [protocolVersion, type] of [
       await until(() => served.length === count);
     }
     const body = await new Promise((resolve) => {
-      const respond = (_status, _headers, text) => resolve(text);
-      void page.handleLastHour({
-        method: 'GET',
-        path: '/ui/past',
-        header: () => undefined,
-        respond,
-      });
+      const ignore = () => undefined;
+      const output = { respond: ignore, write: resolve, end: ignore };
+      void page.handleLastHour({ method: 'GET', path: '/ui/past', header: ignore, ...output });
     });
     t.strictSame(served, [type, type]);
     const { keyCount, putP50, syncP99, revisionRate } = JSON.parse(body).at(-1);
