@@ -56,7 +56,8 @@ groups:
             {{ $labels.job }} refuses a node at {{ $labels.address }} that has other data (history
             {{ $labels.history }}). Clients that reach that node may be using another cluster.
           remedy: >-
-            Run `kvorum diagnose` with the members of both sides, or stop that process. See
+            Run `kvorum diagnose` with the members of both sides before you stop anything. Each side
+            reports the other, so that address may be a healthy member. See
             "Resolve a conflict" in the manual.
       - alert: KvorumFrequentLeaderChanges
         expr: increase(etcd_server_leader_changes_seen_total{job=~".*kvorum.*"}[15m]) > 4

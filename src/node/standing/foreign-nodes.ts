@@ -24,7 +24,7 @@ const NODES_MAX = 2 * MEMBERS_MAX;
 
 const REMEDY =
   'it is a copy, a forgotten machine or a rival cluster: run kvorum diagnose with the members ' +
-  'of both sides, or stop that process and keep its data directory';
+  'of both sides, to learn which one to stop, and keep its data directory';
 
 /** A node of another history. */
 export type ForeignNode = {
