@@ -137,7 +137,7 @@ export const UNFLUSHED_BYTES_MAX = 2 * FLUSH_BYTES;
  */
 export const RECENT_BYTES_MAX = 32 * 1024 * 1024;
 
-/** Milliseconds after which unflushed writes are flushed, however few there are. */
+/** Milliseconds after which unflushed writes are flushed, unless more keep arriving. */
 export const FLUSH_MS = 500;
 
 /** Replaces FLUSH_MS while many writes keep arriving, so that more of them share each page. */

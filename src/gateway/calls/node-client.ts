@@ -177,7 +177,7 @@ export class NodeClient extends MemberClient {
     reject: (error: KvorumError) => void,
     timeoutMs: number,
   ): () => void {
-    countServed();
+    if (caller !== GATEWAY_CALLER) countServed();
     const settle = (reply: Reply): void => {
       assert(reply.type === request.type, 'a response has the type of its request', reply.type);
       this.recordHeader(reply.body);

@@ -16,6 +16,7 @@
 
 import type { Socket } from 'node:net';
 import type { Clock } from '../../base/clock.ts';
+import { countServed } from '../../base/served-count.ts';
 import { readSocket } from '../../rpc/connections/read-socket.ts';
 import { writeWholeText } from '../../rpc/connections/write-socket.ts';
 import { Outbox, type Outboxes } from '../calls/outbox.ts';
@@ -202,6 +203,7 @@ class FastConnection implements TimedConnection {
     if (cache === undefined || this.socket.writableLength > 0) return false;
     const response = cache.find(head, dateHeader(clock.wallMs()), this.outbox.connectionId);
     if (response === undefined) return false;
+    countServed();
     this.send(response);
     return true;
   }

@@ -9,6 +9,7 @@
 import { OpKind, type TxnOp } from '../../../include/kvstore.ts';
 import { type Command, FrameType, type OnceCommand } from '../../../include/rpc.ts';
 import { isHealthProbe } from '../../base/health-probe.ts';
+import { countServed } from '../../base/served-count.ts';
 import type { Member } from '../member/member.ts';
 import type { ReadRequest } from '../read/read-index-queue.ts';
 import type { Responder } from '../respond/responder.ts';
@@ -44,7 +45,9 @@ export function handleRead(
   if (verdict !== 0) return turnAway(member, responder, id, verdict);
   const { raft } = member;
   const { standing } = member.cluster;
-  const isHeld = standing.isBehind && readsClientData(request);
+  const isClientRead = readsClientData(request);
+  if (isClientRead) countServed();
+  const isHeld = standing.isBehind && isClientRead;
   if ((isLinearizable || isHeld) && member.snapshotWait.isLong) {
     rejectUntilSnapshot(responder, id);
   } else if (isLinearizable) {

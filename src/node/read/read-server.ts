@@ -8,7 +8,6 @@
 import type { Entry, LogIndex } from '../../../include/node.ts';
 import { ErrorCode, FrameType } from '../../../include/rpc.ts';
 import type { Clock } from '../../base/clock.ts';
-import { countServed } from '../../base/served-count.ts';
 import { unlessCorrupt } from '../../kvstore/halt-on-corruption.ts';
 import { NO_TERM } from '../leases/lessor.ts';
 import { PendingLeaseChanges } from '../leases/pending-lease-changes.ts';
@@ -167,7 +166,6 @@ export class ReadServer {
   #record(read: Read, round: Round | undefined, isRejected: boolean): void {
     const { latency, clock, metrics } = this.#options;
     this.#servedCount += 1;
-    countServed();
     if (read.request.type === FrameType.Range) metrics.ranges += 1;
     if (this.#isServingRound && !isRejected) this.#completedReads.push(read);
     else if (read.receivedMs !== UNTIMED) latency.read(read, round, clock.nowMs(), isRejected);

@@ -22,7 +22,7 @@ export const IDLE_CHECK_MS = 20_000;
 /** A thread has no load while its event loop works for less than this share of the time. */
 const IDLE_FRACTION = 0.1;
 
-/** Requests per check that health probes and monitoring make, and that do not count as clients. */
+/** Requests per check that are taken for monitoring. The member's own probes are not counted. */
 const PROBES_MAX = 20;
 
 /** Growth of a thread's buffers that is worth the pause of a full collection. */

@@ -41,6 +41,10 @@ const JOBS: Readonly<Record<string, GoJob>> = {
       { op: 'put', clientCount: 50, ...WATCHED },
     ],
   },
+};
+
+/** These run last, because their data and garbage would count in the other rows' memory. */
+const LAST_JOBS: Readonly<Record<string, GoJob>> = {
   'Go list of 20,000 small keys, no limit': job(1, 'range', 1, {
     prefix: 'small/',
     keyCount: 20_000,
@@ -69,7 +73,7 @@ export async function measureGoClient(bench: Bench): Promise<void> {
   }
   const memory = () => new Map(clusters.map((c) => [c.system.name, anonMibOfLargest(c.pids)]));
   const rows = [headsOf(memory())];
-  for (const [label, each] of Object.entries(JOBS)) {
+  const addRows = async ([label, each]) => {
     const cells = await measureCells(bench, runGo, clusters, each);
     progress(`${label}: measured`);
     const row = (title, figure, text) => pair(title, cells, perRound(figure), text);
@@ -79,7 +83,8 @@ export async function measureGoClient(bench: Bench): Promise<void> {
       row("  members' CPU per request, µs", (w) => w.serverCpuMicros, whole),
       pair('  largest member afterwards, anon MiB', cells, (c) => c.windows.at(-1).anonMib, whole),
     );
-  }
+  };
+  for (const entry of Object.entries(JOBS)) await addRows(entry);
   for (const each of QUIET_JOBS) {
     const cells = await measureCells(bench, runGo, clusters, each);
     for (const [slot, { op }] of each.loads.entries()) {
@@ -95,6 +100,7 @@ export async function measureGoClient(bench: Bench): Promise<void> {
     }
   }
   rows.push(pair('largest member after the quiet rows, anon MiB', memory(), (mib) => mib, whole));
+  for (const entry of Object.entries(LAST_JOBS)) await addRows(entry);
   console.log(align(rows));
   for (const cluster of clusters) bench.destroyCluster(cluster);
 }
