@@ -1,8 +1,8 @@
 /**
  * The references to the manual in programs, packages and alert rules still lead somewhere.
  *
- * released-links.txt has those of all releases: from packaging/, the changelog, the library's type
- * declarations and the guides in kvorum-client. Add to it, but remove nothing.
+ * test/support/released/links.txt has those of all releases: from packaging/, the changelog, the
+ * library's type declarations and the guides in kvorum-client. Add to it, but remove nothing.
  */
 
 import { existsSync, globSync, readFileSync } from 'node:fs';
@@ -41,7 +41,7 @@ function redirect(link: string): string {
 }
 
 t.test('every link of an earlier release resolves, or the index says where it went', async (t) => {
-  const links = linksIn('test/docs/released-links.txt');
+  const links = linksIn('test/support/released/links.txt');
   t.ok(links.includes('docs/operate/helm.md'));
   t.strictSame(findBroken([...NAMED, ...links.map(redirect)]), []);
 });
