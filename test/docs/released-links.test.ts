@@ -1,8 +1,9 @@
 /**
  * The references to the manual in programs, packages and alert rules still lead somewhere.
  *
- * test/support/released/links.txt has those of all releases: from packaging/, the changelog, the
- * library's type declarations and the guides in kvorum-client. Add to it, but remove nothing.
+ * test/support/released/links.txt has those of all releases: from packaging/, the README, the
+ * changelog, the library's type declarations and the guides in kvorum-client. Add to it, but remove
+ * nothing.
  */
 
 import { existsSync, globSync, readFileSync } from 'node:fs';

@@ -44,6 +44,7 @@ export const PARTS: Readonly<Record<string, readonly string[]>> = {
     'test/upgrade/previous-release.test.ts',
     'test/upgrade/released',
     'test/docs/released',
+    'test/docs/released-links.test.ts',
     'test/docs/reference-pages.test.ts',
   ],
   clusters: ['cluster', 'system', 'upgrade', 'lifecycle', 'backup', 'exhaustive', 'mutations'],
