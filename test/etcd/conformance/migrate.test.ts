@@ -164,6 +164,17 @@ t.test(
   moveTwice,
 );
 
+t.test('a TTL that a writable cluster raises is a warning', needs('etcd', 'etcdctl'), async (t) => {
+  const endpoint = await startEtcd(t);
+  const { cluster, file } = await restore(t, endpoint);
+  const data = join(cluster.directory, 'back');
+  await etcdctl('', ['snapshot', 'restore', file, `--data-dir=${data}`]);
+  const back = await startEtcd(t, [`--data-dir=${data}`, '--election-timeout=8000']);
+  const { id } = await cluster.client().holdLease(10);
+  const { ended } = migrate(t, cluster, '--to', back, '--until-equal');
+  t.match(await ended, { exitCode: 0, err: `Warning: lease ${id.toString(16)}: TTL 10 and 12` });
+});
+
 t.test('a user who may read all keys needs no root role', needs('etcd', 'etcdctl'), async (t) => {
   const endpoint = await startEtcd(t, ['--bcrypt-cost=4']);
   for (const line of [

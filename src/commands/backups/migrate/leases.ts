@@ -44,10 +44,17 @@ export class LeaseMirror {
     for (const [id, ttlSeconds] of leases) this.#held.set(id, { ttlSeconds, dueMs: 0 });
   }
 
-  /** Ensures that the leases exist at the destination, before keys are attached to them. */
-  async ensure(ids: Iterable<bigint>): Promise<void> {
+  /**
+   * Ensures that the leases exist at the destination, before keys are attached to them.
+   *
+   * @param ttls the TTLs in a snapshot. Its leases may have ended at the source since, and a
+   *   writable destination cannot change the TTL that it has granted.
+   */
+  async ensure(ids: Iterable<bigint>, ttls?: ReadonlyMap<bigint, number>): Promise<void> {
     const missing = [...ids].filter((id) => id !== 0n && !this.#held.has(id));
-    await requestEach(missing, async (id) => this.#set(id, await this.#source.leaseTtl(id)));
+    await requestEach(missing, async (id) =>
+      this.#set(id, ttls?.get(id) ?? (await this.#source.leaseTtl(id))),
+    );
   }
 
   /**

@@ -181,13 +181,14 @@ export class Migration {
       const isChecked = plan.checksBefore || image.compactRevision > this.#writer.revision;
       const vanished = isChecked ? await this.#compare(image, false) : [];
       if (copy !== undefined) copy.compactedUpTo = image.compactRevision;
+      const ttls = image.leases();
       for await (const revisions of missedRevisions(image, this.#writer.revision, vanished)) {
-        await this.#replay(revisions);
+        await this.#replay(revisions, ttls);
         task.report(`catching up to revision ${image.revision}: `, `at ${this.#writer.revision}`);
       }
       await task.retry('the destination', async () => {
         await copy?.skipTo(image.compactRevision);
-        await this.#leases.match(image.leases());
+        await this.#leases.match(ttls);
       });
       if (!isChecked && !plan.checksAfter) return;
       await this.#compare(image, true);
@@ -214,7 +215,7 @@ export class Migration {
     });
   }
 
-  async #replay(revisions: readonly Revision[]): Promise<void> {
+  async #replay(revisions: readonly Revision[], ttls?: ReadonlyMap<bigint, number>): Promise<void> {
     const [task, writer] = [this.#task, this.#writer];
     const left = revisions.filter((events) => numberOf(events) > writer.revision);
     for (let start = 0; start < left.length; start += WRITE_REVISIONS_MAX) {
@@ -227,7 +228,7 @@ export class Migration {
       }
       const events = batch.flat();
       const leases = new Set(events.map(({ kv }) => kv.lease));
-      await task.retry('a cluster', () => this.#leases.ensure(leases));
+      await task.retry('a cluster', () => this.#leases.ensure(leases, ttls));
       while (writer.revision < last) await task.retry('the destination', () => writer.write(batch));
       for (const { kind, kv } of events)
         this.#keyCount += kind === EventKind.Delete ? -1 : Number(kv.version === 1);

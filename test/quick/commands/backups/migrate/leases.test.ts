@@ -46,6 +46,14 @@ t.test(
   },
 );
 
+t.test('a lease that has ended since a snapshot gets its TTL from there', async (t) => {
+  const { mirror, done } = createMirror({});
+  const ttls = new Map([[9n, 5]]);
+  await mirror.ensure([9n], ttls);
+  await mirror.match(ttls);
+  t.strictSame(done, ['set 9 5']);
+});
+
 t.test('leases are renewed, and one that has expired is granted again', async (t) => {
   const { mirror, done } = createMirror({ 2: 30 });
   const [over, ttls] = [new AbortController(), [1, 1, 0]];
