@@ -85,6 +85,7 @@ t.test('a copy makes no history of its own until the cutover', async (t) => {
 
   t.match(await migrate('--cutover'), { code: 0, output: 'cutover complete' });
   await t.rejects(etcd.write([put('a', '2')]), /corrupt cluster/);
+  t.match(await migrate('--until-equal'), { code: 1, errorOutput: 'already been promoted' });
   clearInterval(renewals);
   const left = async () => (await member.call(LeaseService.LeaseTimeToLive, { ID: 7n })).TTL;
   await until(async () => (await left()) < -1, { pause: nextPoll });

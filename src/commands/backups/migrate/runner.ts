@@ -70,6 +70,11 @@ export async function follow(
           return acceptDenial(task, error);
         })
     : undefined;
+  // Renewing its leases would start their expiry, while their holders still renew them in etcd.
+  if (claim?.phase === CopyPhase.Promoted) {
+    const remedy = 'finish the cutover with --cutover, or give it up with --abort';
+    throw new CommandError(ExitCode.Error, `the copy has already been promoted: ${remedy}`);
+  }
   const copy = claim?.phase === CopyPhase.Following ? new CopyWriter(client, claim) : undefined;
   const [source, destination] = sidesOf(clusters);
   const migration = new Migration(task, source, destination, copy);
