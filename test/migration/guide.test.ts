@@ -22,6 +22,11 @@ const entryOf = ({ metadata }: Item): string => `${metadata.name}@${metadata.res
 
 /** Runs the guide. `settle` returns once the clients have made progress on a unit's ports. */
 async function moveAndReturn(t: Test, site: Site, settle: (unit: Unit) => Promise<unknown>) {
+  const clusterId = async (): Promise<string> =>
+    /"cluster_id":\d+/.exec(
+      await site.run('etcdctl --endpoints $ETCD $TLS member list -w json'),
+    )![0];
+  const oldId = await clusterId();
   t.match(await site.startCopy(), 'read-only copy');
   await settle('etcd');
   await site.follow(() => settle('kvorum-copy'));
@@ -38,6 +43,7 @@ async function moveAndReturn(t: Test, site: Site, settle: (unit: Unit) => Promis
   for (const url of site.urls('etcd')) t.match(members, url, "kvorum advertises etcd's address");
   await site.run(guideBlock('back.db'));
   await settle('etcd');
+  t.not(await clusterId(), oldId, 'a member with its old data could not rejoin');
 }
 
 async function create({ ask }: ApiServer, kind: string, name: string, rest: object) {
