@@ -53,7 +53,7 @@ async function exportPairs(
   revision: number,
   signal: AbortSignal,
 ): Promise<number> {
-  const leases = new Map<bigint, RecordLease | undefined>();
+  const leases = new Map<bigint, RecordLease>();
   const fetchLeases = async (pairs: readonly KeyValue[]): Promise<void> => {
     const ids = new Set(pairs.map(({ lease }) => lease));
     const unknown = [...ids].filter((id) => id !== 0n && !leases.has(id));
@@ -95,8 +95,11 @@ async function countPairs(client: Client, prefix: Buffer, revision: number) {
   return { count: found.count, revision: revision === 0 ? found.revision : revision };
 }
 
-/** Returns the lease's granted TTL, or undefined if it is gone; its keys then have no lease. */
-async function fetchLease(client: Client, id: bigint): Promise<RecordLease | undefined> {
+/**
+ * Returns the lease's granted TTL. A lease that has ended since the exported revision gets the
+ * shortest TTL, so that an import does not make its keys permanent.
+ */
+async function fetchLease(client: Client, id: bigint): Promise<RecordLease> {
   const { ttlSeconds, grantedTtlSeconds } = await client.leaseTimeToLive(id);
-  return ttlSeconds < 0 ? undefined : { id, ttlSeconds: grantedTtlSeconds };
+  return { id, ttlSeconds: ttlSeconds < 0 ? 1 : grantedTtlSeconds };
 }

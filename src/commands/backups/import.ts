@@ -12,6 +12,7 @@ import { ErrorCode, KvorumError } from '../../../include/errors.ts';
 import { REQUEST_BYTES_MAX } from '../../../include/kvstore.ts';
 import { formatByteSize } from '../../base/byte-size.ts';
 import { hasCode } from '../../base/errors.ts';
+import { retry } from '../../base/retry.ts';
 import { encodingNamed } from '../../base/user-text.ts';
 import { outwaitRateLimit } from '../../client/operations/retry.ts';
 import { commandArguments } from '../line/arguments.ts';
@@ -60,6 +61,9 @@ type ImportFlags = InferredOptionTypes<typeof IMPORT_FLAGS>;
 
 /** Maximum number of transactions in flight. */
 const BATCHES_MAX = 8;
+
+/** Attempts of a transaction whose leases keep expiring before it commits. Then the import fails. */
+const LEASE_ATTEMPTS_MAX = 10;
 
 /** Number of keys between two progress messages. */
 const PROGRESS_KEYS = 100_000;
@@ -227,8 +231,8 @@ function sizeOf(pair: PairRecord | undefined): number {
   return pair === undefined ? 0 : pair.key.length + pair.value.length;
 }
 
-/** A write, and its line in the input. */
-type LineWrite = Write & { readonly line: number };
+/** A write, with its lease and its line in the input. */
+type LineWrite = Write & Pick<ImportedPair, 'lease' | 'line'>;
 
 /** A transaction in flight. */
 type PendingTxn = { readonly keys: ReadonlySet<string>; readonly ended: Promise<void> };
@@ -255,7 +259,8 @@ class Importer {
   /** Adds a pair to the current batch. May reject with the failure of an earlier batch. */
   async add({ key, value, lease }: PairRecord, lineNumber: number): Promise<void> {
     const operation = { put: key, value, lease: lease?.id ?? 0n };
-    const write = { key, sizeBytes: key.length + value.length, operation, line: lineNumber };
+    const sizeBytes = key.length + value.length;
+    const write = { key, sizeBytes, operation, lease, line: lineNumber };
     if (!this.#batch.fits([write])) await this.#send();
     const name = keyName(key);
     while ([...this.#inFlight].some(({ keys }) => keys.has(name))) await this.#awaitOne();
@@ -285,8 +290,7 @@ class Importer {
     let place = '';
     const commit = async (writes: readonly LineWrite[]): Promise<void> => {
       place = linesText(writes[0]!.line, writes.at(-1)!.line);
-      const then = operationsOf(writes);
-      await outwaitRateLimit(this.#client, this.#signal, () => this.#client.txn({ then }));
+      await this.#commit(writes);
       this.writtenCount += writes.length;
       this.batchCount += 1;
     };
@@ -298,6 +302,20 @@ class Importer {
     const pending = { keys: batch.keys, ended };
     this.#inFlight.add(pending);
     void ended.then(() => this.#inFlight.delete(pending));
+  }
+
+  /** Commits one transaction. A lease that has expired since its earlier keys is granted again. */
+  async #commit(writes: readonly LineWrite[]): Promise<void> {
+    const then = operationsOf(writes);
+    await retry(
+      () => outwaitRateLimit(this.#client, this.#signal, () => this.#client.txn({ then })),
+      async (error, failedCount) => {
+        if (!hasCode(error, ErrorCode.LeaseNotFound)) throw error;
+        if (failedCount >= LEASE_ATTEMPTS_MAX) throw error;
+        for (const { lease } of writes) if (lease) this.#leases.delete(lease.id);
+        await Promise.all(writes.map(({ lease, line }) => lease && this.#ensureLease(lease, line)));
+      },
+    );
   }
 
   async #awaitOne(): Promise<void> {

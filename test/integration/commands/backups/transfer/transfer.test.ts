@@ -85,12 +85,27 @@ t.test('export followed by import reproduces keys, values and leases', async (t)
   }
 });
 
-t.test('a pair whose lease is gone is exported without it', async (t) => {
+t.test('a pair whose lease has ended is exported, and expires after an import', async (t) => {
   const { client, run } = await startOneNode(t);
-  const { id } = await client.grantLease(600);
+  const { id } = await client.grantLease(600, { id: 7n });
   const { revision } = await client.put('a', '1', { lease: id });
   await client.revokeLease(id);
-  t.equal((await run(`export --rev ${revision}`)).out, '{"key":"a","value":"1"}\n');
+  const { out } = await run(`export --rev ${revision}`);
+  t.equal(out, '{"key":"a","value":"1","lease":"0000000000000007","ttl":1}\n');
+  t.match(await run('import', out), { err: 'imported 1 keys in 1 transactions\n', exitCode: 0 });
+  if (t.passing()) await until(async () => (await client.get('a')) === undefined);
+});
+
+t.test('an import outlasts a lease that its first and last keys share', async (t) => {
+  const { client, run } = await startOneNode(t);
+  const leased = (key: string) => `{"key":"${key}","value":"","lease":"7","ttl":600}\n`;
+  // Each write of the same key takes a transaction of its own.
+  const filler = '{"key":"filler","value":""}\n'.repeat(500);
+  const importing = run('import', leased('first') + filler + leased('last'));
+  await until(() => client.get('first'));
+  await client.revokeLease(7n);
+  t.match(await importing, { exitCode: 0 });
+  t.equal((await client.get('last'))?.lease, 7n);
 });
 
 t.test('import', async (t) => {
