@@ -107,8 +107,10 @@ function readKeyHistory(
   }
   const head = linkAt(state, headKey(chain), chainIndexOf(chain));
   const first = findFirst(state, head, from);
-  // The sizes are not known in advance, so retry with fewer changes if they are too large.
-  let count = Math.min(countMax, head.number - first.number + 1);
+  // Each attempt copies the values that it jumps over, so start with as many changes as would fit
+  // at the size of the first. Retry with fewer if the others are larger.
+  const fittingCount = Math.max(1, Math.floor(bytesMax / first.record.length));
+  let count = Math.min(countMax, fittingCount, head.number - first.number + 1);
   for (;;) {
     const number = first.number + count - 1;
     const hasMore = number < head.number;

@@ -1,8 +1,10 @@
 /** Lagging watches: backpressure, old start revisions, compactions and snapshots. */
 
 import t from 'tap';
-import { OpKind } from '../../../../include/kvstore.ts';
+import { OpKind, WATCH_BATCH_BYTES } from '../../../../include/kvstore.ts';
 import { ErrorCode } from '../../../../include/rpc.ts';
+import { openStore } from '../../../../src/kvstore/store.ts';
+import { createMemoryLocation } from '../../../../src/sim/disk/memory-base.ts';
 import { deleteOf, putOf } from '../../../support/kvstore/store-requests.ts';
 import { Listener, watchOf } from '../../../support/kvstore/watch/watch-requests.ts';
 import {
@@ -298,3 +300,29 @@ t.test('after a snapshot install, watches get their missed events or are cancell
     await ahead.close();
   }
 });
+
+t.test(
+  'a key with large values catches up without rereading them for each batch size',
+  async (t) => {
+    const location = createMemoryLocation();
+    const map = await location.open();
+    let readCount = 0;
+    const get: typeof map.get = (table, key) => {
+      readCount += 1;
+      return map.get(table, key);
+    };
+    const counting = Object.create(map, { get: { value: get } });
+    const store = await openStore({ ...location, open: async () => counting });
+    const count = 64;
+    const put = `put a ${'v'.repeat(WATCH_BATCH_BYTES)}`;
+    for (let written = 0; written < count; written += 1) write(store, put);
+    const listener = new Listener();
+    readCount = 0;
+    store.watches.open(listener.sink).create(1, watchOf('a', '', { startRevision: 1 }));
+    catchUp(store);
+    t.equal(listener.lines.length, count);
+    // Two searches of this chain take about 24 reads.
+    t.ok(readCount <= 32 * count, `${readCount} reads`);
+    await store.close();
+  },
+);
