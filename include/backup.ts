@@ -74,7 +74,7 @@ export const BACKUP_TIME_SPANS_MAX = 256;
 
 /**
  * Maximum bytes of compressed changes that wait for a slow or failed backup target. Later changes
- * wait in the Raft log. If that drops them, backups resume with a new snapshot.
+ * wait in the Raft log. If that drops them, backups resume with a new snapshot. Scales with memory.
  */
 export const BACKUP_QUEUED_BYTES_MAX = 64 * 1024 * 1024;
 

@@ -65,6 +65,8 @@ export type MemoryBudget = {
   readonly watchesBytesMax: number;
   /** Log entries kept in memory (LOG_KEPT_BYTES_MAX). */
   readonly logKeptBytesMax: number;
+  /** Compressed changes that wait for the backup target (BACKUP_QUEUED_BYTES_MAX). */
+  readonly backupQueuedBytesMax: number;
   /** Log entries kept on disk, which a start after a crash may read (WAL_KEPT_BYTES_MAX). */
   readonly walKeptBytesMax: number;
 };

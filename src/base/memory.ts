@@ -1,6 +1,7 @@
 /** Sizes response and buffer limits from the memory that is available (include/memory.ts). */
 
 import { totalmem } from 'node:os';
+import { BACKUP_QUEUED_BYTES_MAX } from '../../include/backup.ts';
 import { UNFINISHED_BYTES_MAX, UNREAD_BYTES_MAX } from '../../include/gateway.ts';
 import { WATCHES_BYTES_MAX } from '../../include/kvstore.ts';
 import type { Limits } from '../../include/limits.ts';
@@ -40,6 +41,7 @@ export function memoryBudget(
     unfinishedBytesMax: upTo(UNFINISHED_BYTES_MAX),
     watchesBytesMax: Math.min(WATCHES_BYTES_MAX, hardShare),
     logKeptBytesMax: upTo(LOG_KEPT_BYTES_MAX),
+    backupQueuedBytesMax: upTo(BACKUP_QUEUED_BYTES_MAX),
     walKeptBytesMax: upTo(WAL_KEPT_BYTES_MAX, 3),
   };
 }

@@ -5,9 +5,10 @@ import { randomBytes } from 'node:crypto';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { BACKUP_QUEUED_BYTES_MAX, BACKUP_STALL_MS_MAX } from '../../include/backup.ts';
+import { BACKUP_STALL_MS_MAX } from '../../include/backup.ts';
 import { NO_LOG } from '../../include/log.ts';
 import { createSystemClock } from '../../src/base/clock.ts';
+import { memoryBudget } from '../../src/base/memory.ts';
 import { connect } from '../../src/client/connect.ts';
 import { readServerSettings } from '../../src/commands/server/flags.ts';
 import { ChangeFeed } from '../../src/node/change-feed.ts';
@@ -40,9 +41,17 @@ const note = (event: string, fields = {}): void =>
   void events.push(`${event} ${JSON.stringify(fields)}`);
 const log = { ...NO_LOG, warn: note, error: note };
 const cluster = [{ id: 0, address: '127.0.0.1', port }];
+const config = embeddedConfig({
+  dataDir: join(home, 'data'),
+  id: 0,
+  cluster,
+  servesClientPort: false,
+});
+const limits = { ...config.limits, memoryBytes: 384 * 1024 * 1024 };
 const server = await startServer(
   {
-    ...embeddedConfig({ dataDir: join(home, 'data'), id: 0, cluster, servesClientPort: false }),
+    ...config,
+    limits,
     backup: readBackup(readServerSettings({}, environment)),
     logEntriesKept: 0,
   },
@@ -115,10 +124,12 @@ t.test('a target that hangs blocks no write, holds no log, and leaves a known ga
   const ranges = async () => JSON.parse(await operator.succeed('backup list -w json'))[0].ranges;
   const before = await ranges();
   s3.fault = HANG;
+  const { backupQueuedBytesMax } = memoryBudget(limits);
+  t.equal(backupQueuedBytesMax, 16 * 1024 * 1024, 'a small member queues less');
   // The queue may exceed its limit by one file of about 10 MiB.
   const value = randomBytes(1024 * 1024);
   let revision = 0;
-  for (let count = BACKUP_QUEUED_BYTES_MAX / value.length + 16; count > 0; count -= 1) {
+  for (let count = backupQueuedBytesMax / value.length + 16; count > 0; count -= 1) {
     ({ revision } = await client.put('large', value));
   }
   await client.compact(revision, { physical: true });

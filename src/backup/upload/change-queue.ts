@@ -1,18 +1,18 @@
 /** Collects a node's applied log entries into changes files, which wait here for their upload. */
 
-import {
-  BACKUP_QUEUED_BYTES_MAX,
-  type BackupConfig,
-  type BackupSource,
-  type ChangeBatch,
-  type SourceCluster,
-  type TimeMark,
-  type TimeSpan,
+import type {
+  BackupConfig,
+  BackupSource,
+  ChangeBatch,
+  SourceCluster,
+  TimeMark,
+  TimeSpan,
 } from '../../../include/backup.ts';
 import type { Log } from '../../../include/log.ts';
 import type { LogIndex, NodeId } from '../../../include/raft.ts';
 import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
+import { collectGarbage } from '../../base/collect-garbage.ts';
 import { CHANGES_HEADER, digestOfBatch } from '../format/changes.ts';
 import { keyIdOf, type LinkedFile } from '../format/links.ts';
 import { type BackupFile, type Link, nameFile } from '../format/names.ts';
@@ -40,6 +40,8 @@ export type QueuedFile = {
 export type ChangeQueueOptions = {
   readonly source: BackupSource;
   readonly config: Pick<BackupConfig, 'intervalMs' | 'recipients'>;
+  /** No further entries are read while the files that wait have this size. */
+  readonly queuedBytesMax: number;
   readonly log: Log;
   readonly timeline: string;
   readonly clock: Pick<Clock, 'nowMs'>;
@@ -122,7 +124,7 @@ export class ChangeQueue {
    * @param isUrgent closes the current file without waiting for the interval
    */
   async collect(isUrgent: boolean): Promise<boolean> {
-    if (this.#queuedBytes >= BACKUP_QUEUED_BYTES_MAX) return false;
+    if (this.#queuedBytes >= this.#options.queuedBytesMax) return false;
     const { source, config, clock, cluster, log } = this.#options;
     const nowMs = clock.nowMs();
     const read = await source.readChanges(this.#readIndex);
@@ -153,6 +155,8 @@ export class ChangeQueue {
       const isBacklog = first.firstIndex <= cluster.appliedIndex && completeAtMs !== undefined;
       const isDue = isBacklog || nowMs - this.#openedMs >= config.intervalMs;
       if (isUrgent || isFull || isDue || this.#isStart) await this.#closeFile();
+      // A full file leaves several times its size in dead buffers, which V8 would free too late.
+      if (isFull) collectGarbage();
     }
     if (completeAtMs === undefined) return true;
     if (this.isEmpty) {
@@ -176,7 +180,12 @@ export class ChangeQueue {
     const pieces: Uint8Array[] = [];
     const stored = await encodeFile([content], config.recipients, (piece) => pieces.push(piece));
     // An allocation of its own, because a small file would otherwise retain a whole buffer pool.
-    const bytes = Buffer.from(new Uint8Array(Buffer.concat(pieces)).buffer);
+    const bytes = Buffer.allocUnsafeSlow(pieces.reduce((sum, { length }) => sum + length, 0));
+    let offset = 0;
+    for (const piece of pieces) {
+      bytes.set(piece, offset);
+      offset += piece.length;
+    }
     const { lastIndex: index, revision, timeMs, fingerprint } = batches.at(-1)!;
     const span = { firstIndex: batches[0]!.firstIndex, isStart: this.#isStart };
     const facts = { ...stored, ...span, index, revision, timeMs, fingerprint };

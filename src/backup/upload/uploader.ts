@@ -43,6 +43,8 @@ export type UploaderOptions = OpenOptions &
   RetryOptions & {
     readonly config: BackupConfig;
     readonly dataDir: string;
+    /** Maximum bytes of compressed changes that wait for their upload. */
+    readonly queuedBytesMax: number;
     readonly onProgress: (progress: BackupProgress | undefined) => void;
   };
 

@@ -26,10 +26,12 @@ async function run({
   dataDir,
   restoredFrom,
   clockOffsetMs,
+  queuedBytesMax,
 }: BackupWorkerData): Promise<void> {
   await runUploader({
     config,
     dataDir,
+    queuedBytesMax,
     // Few retries, so that a lasting failure is reported soon. The uploader then repeats its step.
     target: await openTarget(config, process.env, { retryCount: 2 }),
     source: {

@@ -20,6 +20,7 @@ import type { MetricFamily } from '../../../include/metrics.ts';
 import { Role } from '../../../include/node.ts';
 import { reasonOf } from '../../backup/target/target.ts';
 import { type Clock, createSystemClock, systemMs, type Timer } from '../../base/clock.ts';
+import { memoryBudget } from '../../base/memory.ts';
 import { startThread } from '../../base/thread.ts';
 import { ChangeFeed } from '../../node/change-feed.ts';
 import type { Node } from '../../node/node.ts';
@@ -56,7 +57,7 @@ type Thread = {
 
 /** The continuous backup of one server. */
 export class Backups {
-  readonly #data: BackupWorkerData;
+  readonly #data: Omit<BackupWorkerData, 'queuedBytesMax'>;
   readonly #log: Log;
   readonly #clock: Clock;
   #timer: Timer | undefined;
@@ -140,8 +141,9 @@ export class Backups {
   }
 
   #startThread(feed: ChangeFeed): void {
+    const queuedBytesMax = memoryBudget(feed.member.options.limits).backupQueuedBytesMax;
     const worker = startThread(new URL('./backup-thread.ts', import.meta.url), {
-      workerData: this.#data,
+      workerData: { ...this.#data, queuedBytesMax } satisfies BackupWorkerData,
       resourceLimits: WORKER_LIMITS,
     });
     const { term } = feed.member.raft;

@@ -12,6 +12,8 @@ import type { Log, LogFields } from '../../../include/log.ts';
 export type BackupWorkerData = {
   readonly config: BackupConfig;
   readonly dataDir: string;
+  /** The member's share of BACKUP_QUEUED_BYTES_MAX. */
+  readonly queuedBytesMax: number;
   /** The timeline that the data directory was restored from, or empty. */
   readonly restoredFrom: string;
   /** What the node's monotonic clock is ahead of `systemMs`. */

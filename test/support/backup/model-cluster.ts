@@ -1,10 +1,11 @@
 /** A cluster reduced to its leader's log and store, with the real stamps, feed and uploader. */
 
-import type {
-  BackupConfig,
-  BackupProgress,
-  BackupSource,
-  BackupTask,
+import {
+  BACKUP_QUEUED_BYTES_MAX,
+  type BackupConfig,
+  type BackupProgress,
+  type BackupSource,
+  type BackupTask,
 } from '../../../include/backup.ts';
 import { AuthAction } from '../../../include/kvstore.ts';
 import { NO_LOG } from '../../../include/log.ts';
@@ -196,6 +197,7 @@ export class ModelCluster {
     };
     void runUploader({
       config: this.config,
+      queuedBytesMax: BACKUP_QUEUED_BYTES_MAX,
       target: storage.open(gate),
       source: this.#createSource(feed),
       random: this.#site.random,

@@ -3,7 +3,11 @@
  * rollbacks, restores and forces leave the timelines that they would leave in a real target.
  */
 
-import { BackupError, type BackupSource } from '../../../../include/backup.ts';
+import {
+  BACKUP_QUEUED_BYTES_MAX,
+  BackupError,
+  type BackupSource,
+} from '../../../../include/backup.ts';
 import { Role } from '../../../../include/node.ts';
 import { chooseTimeline } from '../../../../src/backup/restore/choose-timeline.ts';
 import { planRestore } from '../../../../src/backup/restore/plan.ts';
@@ -163,6 +167,7 @@ export class Backups {
     this.#uploads.set(run, upload);
     const ended = runUploader({
       config: CONFIG,
+      queuedBytesMax: BACKUP_QUEUED_BYTES_MAX,
       dataDir: site.scratchDir,
       target: { ...target, put },
       source: { ...source, readChanges },
