@@ -8,7 +8,12 @@ import { PROTOCOL_VERSION } from '../../include/rpc.ts';
 import { jsonCodec } from '../../src/client/values/codecs.ts';
 import { createCollection } from '../../src/client/values/collection.ts';
 import { CELLS } from '../support/client/values/update-table.ts';
-import { type ProcessCluster, runCommand, startCluster } from '../support/cluster/processes.ts';
+import {
+  createCluster,
+  type ProcessCluster,
+  runCommand,
+  startCluster,
+} from '../support/cluster/processes.ts';
 import { exportedNames } from '../support/released/exported-names.ts';
 import { RELEASE_NAMES, type ReleaseName, releasesSince } from '../support/released/releases.ts';
 import { needsHistory, ROOT, type Unpacked, unpackRelease } from '../support/upgrade/releases.ts';
@@ -99,6 +104,17 @@ async function useCommands(
   }
   t.not(code, 0);
   t.match(errorOutput, /it has format 2, this kvorum knows 1/, "it names a newer backup's format");
+}
+
+/** Restores the backup that useCommands saved as the read-only copy of a migration. */
+async function writeToCopy(t: Test, { program }: Unpacked, source: ProcessCluster): Promise<void> {
+  const copy = await createCluster(t, { size: 1 });
+  const how = { cwd: copy.directory };
+  const restore = ['snapshot', 'restore', join(source.directory, 'new.backup'), '--copy'];
+  t.match(await runCommand([...restore, '--id=0', '--data-dir=node-0'], how), { code: 0 });
+  await copy.start(0);
+  const put = ['--endpoints', copy.endpoints[0]!, '--command-timeout=20s', 'put', 'a', '1'];
+  t.match(await runCommand(put, { ...how, program }), { errorOutput: /read-only copy/ });
 }
 
 /** Returns arguments for each generic type of a release's library, such as `<string, string>`. */
@@ -228,6 +244,10 @@ for (const release of RELEASE_NAMES) {
     const follower = cluster.endpoints[((await cluster.leader()).nodeId + 1) % 3]!;
     await t.test('its library works through a follower', (t) => useLibrary(t, unpacked, follower));
     await t.test('its command line works', (t) => useCommands(t, unpacked, cluster, release));
+    // 0.1 has no permissions, and so no code for a denied write.
+    if (releasesSince('0.2').includes(release)) {
+      await t.test('a copy says why it rejects a write', (t) => writeToCopy(t, unpacked, cluster));
+    }
     await t.test('code written for its types compiles', (t) => checkTypes(t, unpacked));
     if (releasesSince('0.3').includes(release)) {
       await t.test('updates that were right still are', (t) =>

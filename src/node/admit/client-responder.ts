@@ -14,6 +14,7 @@ import {
   CLIENT_QUEUED_BYTES_PAUSE,
   ConnectionRole,
   ErrorCode,
+  type Feature,
   type ForwardedPrincipal,
   FrameType,
   KvorumError,
@@ -42,13 +43,15 @@ import type { Forwarder } from './forwarder.ts';
 import type { Joiner } from './joiner.ts';
 import type { Forwarded } from './leader-connection.ts';
 
-/** The codes for a client of a release before 0.4, which would disconnect on an unknown one. */
-const OLDER_CODES: ReadonlyMap<ErrorCode, ErrorCode> = new Map<ErrorCode, ErrorCode>([
-  [ErrorCode.RateLimited, ErrorCode.TooManyRequests],
-  [ErrorCode.ClientBlocked, ErrorCode.PermissionDenied],
-  [ErrorCode.ReadOnlyCopy, ErrorCode.PermissionDenied],
-  [ErrorCode.QuotaExceeded, ErrorCode.NoSpace],
-  [ErrorCode.DowngradeHasQuotas, ErrorCode.DowngradeTargetInvalid],
+/** The code for a client that lacks the feature, and would disconnect on an unknown code. */
+type OlderCode = { readonly feature: Feature; readonly code: ErrorCode };
+
+const OLDER_CODES: ReadonlyMap<ErrorCode, OlderCode> = new Map<ErrorCode, OlderCode>([
+  [ErrorCode.RateLimited, { feature: 'quotas', code: ErrorCode.TooManyRequests }],
+  [ErrorCode.ClientBlocked, { feature: 'quotas', code: ErrorCode.PermissionDenied }],
+  [ErrorCode.QuotaExceeded, { feature: 'quotas', code: ErrorCode.NoSpace }],
+  [ErrorCode.DowngradeHasQuotas, { feature: 'quotas', code: ErrorCode.DowngradeTargetInvalid }],
+  [ErrorCode.ReadOnlyCopy, { feature: FrameType.Copy, code: ErrorCode.PermissionDenied }],
 ]);
 
 /** The parts of a member that a response may involve. */
@@ -265,8 +268,9 @@ export class ClientResponder implements Responder {
     this.accounting.chargeResponse(id, 0);
     if (code === ErrorCode.TooManyRequests) this.#member.metrics.rejectedRequests += 1;
     const text = detail ?? describeRejection(code, this.#parts.standing.conflict);
-    const isOlder = !supports(this.connection.hello?.version ?? 0, 'quotas');
-    writeError(this.connection.writer, id, isOlder ? (OLDER_CODES.get(code) ?? code) : code, text);
+    const older = OLDER_CODES.get(code);
+    const isUnknown = older && !supports(this.connection.hello?.version ?? 0, older.feature);
+    writeError(this.connection.writer, id, isUnknown ? older.code : code, text);
   }
 
   redirect(id: number, to: Redirect): void {
