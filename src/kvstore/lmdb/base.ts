@@ -114,8 +114,9 @@ class LmdbBase implements LmdbFileBase {
     this.#pageBytes = readNumber(file.root.getStats(), ['root', 'pageSize']);
   }
 
-  readonly get = (table: Table, key: Buffer): Buffer | undefined => {
+  readonly get: MapBase['get'] = (table, key, headBytes) => {
     this.#faults.countLookup();
+    if (headBytes !== undefined) return this.#view.getHead(table, key, headBytes);
     return this.#view.get(table, key);
   };
 
@@ -282,6 +283,12 @@ class View implements ByteMapSnapshot {
     return value;
   };
 
+  /** Verifies the whole value, but copies at most its first `headBytes`. */
+  getHead(table: Table, key: Buffer, headBytes: number): Buffer | undefined {
+    const shared = this.#find(table, key);
+    return shared && Buffer.from(this.#checkedValue(table, key, shared).subarray(0, headBytes));
+  }
+
   readonly has = (table: Table, key: Buffer): boolean => this.#find(table, key) !== undefined;
 
   readonly cursor = (table: Table, bounds: ScanBounds): PairCursor => {
@@ -311,9 +318,7 @@ class View implements ByteMapSnapshot {
       for (const key of tree.getKeys(rangeOptions(bounds, this.#transaction))) {
         const shared = tree.getBinaryFast(key, this.#options);
         if (shared === undefined) throw this.#corruptions.corruption('a listed key has no value');
-        const value = shared.subarray(Math.min(CHECKSUM_BYTES, shared.length), shared.length);
-        this.#corruptions.check(table, key, value, storedChecksum(shared, shared.length));
-        if (!visit(key, value)) return;
+        if (!visit(key, this.#checkedValue(table, key, shared))) return;
       }
     });
   };
@@ -327,6 +332,13 @@ class View implements ByteMapSnapshot {
     } catch (cause) {
       throw asCorruption(cause, this.#corruptions);
     }
+  }
+
+  /** Returns a view of a record's value, which the next read overwrites. */
+  #checkedValue(table: Table, key: Buffer, shared: Buffer): Buffer {
+    const value = shared.subarray(Math.min(CHECKSUM_BYTES, shared.length), shared.length);
+    this.#corruptions.check(table, key, value, storedChecksum(shared, shared.length));
+    return value;
   }
 
   #countSome(table: Table, bounds: ScanBounds, countMax: number): PartialCount {

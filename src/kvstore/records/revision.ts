@@ -47,6 +47,9 @@ const VERSION_OFFSET = 35;
 const LEASE_OFFSET = 43;
 const KEY_OFFSET = 51;
 
+/** The length of a record up to the end of its prev and jump. */
+export const LINKS_BYTES: number = CREATE_OFFSET;
+
 const COUNTER_OFFSETS = [PREV_OFFSET, JUMP_OFFSET, CREATE_OFFSET, VERSION_OFFSET];
 
 /** The empty value, used when a value is omitted or absent. */

@@ -13,7 +13,7 @@ import { missingRevisionError } from '../reads/candidate.ts';
 import { removes } from '../reads/live-keys.ts';
 import type { Deletion } from '../records/deletion.ts';
 import { chainIndexOf, encodeRevisionKey, headKey, readCounter } from '../records/key.ts';
-import { jumpKey, prevKey } from '../records/revision.ts';
+import { jumpKey, LINKS_BYTES, prevKey } from '../records/revision.ts';
 import type { StoreState } from '../state/store-state.ts';
 import { isCompacted } from './lagging-cohorts.ts';
 import { isWanted, toEvent, withPrevKv } from './revision-events.ts';
@@ -34,8 +34,8 @@ type KeyHistory = {
   readonly isMidRevision: boolean;
 };
 
-/** A change, with its number in the chain and its revision key. */
-type Link = KeyRevision & { readonly number: number; readonly key: Buffer };
+/** A change's place in the chain. Its record may end after the links, so a search copies no value. */
+type Link = { readonly number: number; readonly key: Buffer; readonly record: Buffer };
 
 /**
  * Delivers a batch of missed events to a single-key watch, and advances the watch past them.
@@ -107,18 +107,18 @@ function readKeyHistory(
   }
   const head = linkAt(state, headKey(chain), chainIndexOf(chain));
   const first = findFirst(state, head, from);
-  // Each attempt copies the values that it jumps over, so start with as many changes as would fit
-  // at the size of the first. Retry with fewer if the others are larger.
-  const fittingCount = Math.max(1, Math.floor(bytesMax / first.record.length));
+  // Start with as many changes as would fit at the size of the first. Retry with fewer if the
+  // others are larger.
+  const fittingCount = Math.max(1, Math.floor(bytesMax / recordAt(state, first.key).length));
   let count = Math.min(countMax, fittingCount, head.number - first.number + 1);
   for (;;) {
     const number = first.number + count - 1;
     const hasMore = number < head.number;
     const next = hasMore ? findNumber(state, head, number + 1) : undefined;
-    const last = next === undefined ? head : linkAt(state, prevKey(next.record), number);
-    const revisions = readBack(state, last, first.number, bytesMax);
-    if (revisions !== undefined)
-      return { revisions, hasMore, isMidRevision: next?.main === last.main };
+    const lastKey = next === undefined ? head.key : prevKey(next.record);
+    const isMidRevision = next !== undefined && mainOf(next.key) === mainOf(lastKey);
+    const revisions = readBack(state, lastKey, count, bytesMax);
+    if (revisions !== undefined) return { revisions, hasMore, isMidRevision };
     count = Math.ceil(count / 4);
   }
 }
@@ -129,10 +129,18 @@ function findChain(state: StoreState, key: Buffer): Buffer | undefined {
   return state.map.get(Table.Tombstones, key);
 }
 
-function linkAt(state: StoreState, key: Buffer, number: number): Link {
-  const record = state.map.get(Table.Revisions, key);
+function recordAt(state: StoreState, key: Buffer, headBytes?: number): Buffer {
+  const record = state.map.get(Table.Revisions, key, headBytes);
   if (record === undefined) throw missingRevisionError(state);
-  return { key, number, main: readCounter(key, 0), sub: key.readUInt32BE(8), record };
+  return record;
+}
+
+function linkAt(state: StoreState, key: Buffer, number: number): Link {
+  return { key, number, record: recordAt(state, key, LINKS_BYTES) };
+}
+
+function mainOf(revisionKey: Buffer): number {
+  return readCounter(revisionKey, 0);
 }
 
 /**
@@ -170,21 +178,21 @@ function findNumber(state: StoreState, head: Link, number: number): Link {
   return link;
 }
 
-/** Reads the changes from `firstNumber` to `last`. Returns undefined if they exceed `bytesMax`. */
+/** Reads `count` changes, up to `lastKey`. Returns undefined if several exceed `bytesMax`. */
 function readBack(
   state: StoreState,
-  last: Link,
-  firstNumber: number,
+  lastKey: Buffer,
+  count: number,
   bytesMax: number,
 ): KeyRevision[] | undefined {
-  const revisions: KeyRevision[] = [last];
-  let sizeBytes = last.record.length;
-  let link = last;
-  while (link.number > firstNumber) {
-    link = linkAt(state, prevKey(link.record), link.number - 1);
-    revisions.push(link);
-    sizeBytes += link.record.length;
-    if (sizeBytes > bytesMax) return undefined;
+  const revisions: KeyRevision[] = [];
+  let sizeBytes = 0;
+  for (let key = lastKey; revisions.length < count; ) {
+    const record = recordAt(state, key);
+    revisions.push({ main: mainOf(key), sub: key.readUInt32BE(8), record });
+    sizeBytes += record.length;
+    if (sizeBytes > bytesMax && count > 1) return undefined;
+    key = prevKey(record);
   }
   return revisions.reverse();
 }

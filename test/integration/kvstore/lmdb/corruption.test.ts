@@ -6,7 +6,12 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { type Store, StoreCorruption, type StoreLocation } from '../../../../include/kvstore.ts';
+import {
+  type Store,
+  StoreCorruption,
+  type StoreLocation,
+  Table,
+} from '../../../../include/kvstore.ts';
 import { ErrorCode } from '../../../../include/rpc.ts';
 import { createRandom } from '../../../../src/base/random.ts';
 import { createLmdbLocation } from '../../../../src/kvstore/lmdb/store-directory.ts';
@@ -61,6 +66,22 @@ t.test('every kind of read fails with DataLoss on a corrupt value', async (t) =>
 t.test('a range read fails with DataLoss on a corrupt key', async (t) => {
   const store = await openRotten(t, Buffer.from('precious'), 3);
   t.equal(store.range(rangeOf('a', 'zz')), ErrorCode.DataLoss);
+});
+
+t.test("a read of a record's head verifies the rest too", async (t) => {
+  const directory = temporaryDirectory(t);
+  const [intact, rotten] = [Buffer.from('intact'), Buffer.from('rotten')];
+  const written = await createLmdbLocation(directory).open();
+  written.put(Table.Revisions, intact, Buffer.from('head and tail'));
+  written.put(Table.Revisions, rotten, Buffer.from(`head ${PRECIOUS}`));
+  await written.flush();
+  await written.close();
+  flipAll(join(directory, 'store', 'store.lmdb'), Buffer.from(PRECIOUS), 0);
+  const map = await createLmdbLocation(directory).open();
+  const head = map.get(Table.Revisions, intact, 4);
+  t.throws(() => map.get(Table.Revisions, rotten, 4), { message: /checksum mismatch/ });
+  t.equal(String(head), 'head', 'a head outlasts the next read');
+  await map.close();
 });
 
 t.test('a corrupt store cannot export a snapshot', async (t) => {

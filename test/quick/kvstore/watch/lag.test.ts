@@ -4,7 +4,7 @@ import t from 'tap';
 import { OpKind, WATCH_BATCH_BYTES } from '../../../../include/kvstore.ts';
 import { ErrorCode } from '../../../../include/rpc.ts';
 import { openStore } from '../../../../src/kvstore/store.ts';
-import { createMemoryLocation } from '../../../../src/sim/disk/memory-base.ts';
+import { HOMES } from '../../../support/kvstore/map/map-homes.ts';
 import { deleteOf, putOf } from '../../../support/kvstore/store-requests.ts';
 import { Listener, watchOf } from '../../../support/kvstore/watch/watch-requests.ts';
 import {
@@ -301,28 +301,29 @@ t.test('after a snapshot install, watches get their missed events or are cancell
   }
 });
 
-t.test(
-  'a key with large values catches up without rereading them for each batch size',
-  async (t) => {
-    const location = createMemoryLocation();
+for (const { name, create } of HOMES) {
+  t.test(`${name}: a key catches up without copying the values that it passes`, async (t) => {
+    const location = await create(t);
     const map = await location.open();
-    let readCount = 0;
-    const get: typeof map.get = (table, key) => {
-      readCount += 1;
-      return map.get(table, key);
+    let copiedBytes = 0;
+    const get: typeof map.get = (...args) => {
+      const value = map.get(...args);
+      copiedBytes += value?.length ?? 0;
+      return value;
     };
     const counting = Object.create(map, { get: { value: get } });
     const store = await openStore({ ...location, open: async () => counting });
-    const count = 64;
+    const count = 32;
     const put = `put a ${'v'.repeat(WATCH_BATCH_BYTES)}`;
     for (let written = 0; written < count; written += 1) write(store, put);
+    await map.flush();
     const listener = new Listener();
-    readCount = 0;
+    copiedBytes = 0;
     store.watches.open(listener.sink).create(1, watchOf('a', '', { startRevision: 1 }));
     catchUp(store);
     t.equal(listener.lines.length, count);
-    // Two searches of this chain take about 24 reads.
-    t.ok(readCount <= 32 * count, `${readCount} reads`);
+    // Each value is read once for its size, and once for its event.
+    t.ok(copiedBytes < 2.1 * count * WATCH_BATCH_BYTES, `${copiedBytes} bytes`);
     await store.close();
-  },
-);
+  });
+}
