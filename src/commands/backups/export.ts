@@ -19,6 +19,9 @@ import { patientPages } from './transfer/patient-pages.ts';
 /** Maximum lease lookups in flight. Under a rate limit, more would only be rejected. */
 const LOOKUPS_MAX = 256;
 
+/** Stands in for the TTL of an ended lease. A rate-limited import needs time to write its keys. */
+const ENDED_LEASE_TTL_SECONDS = 60;
+
 const DETAILS = `\
 Writes one JSON object per key to stdout, such as {"key":"a","value":"10"}. Bytes that are not \
 valid UTF-8 are written as {"base64":"..."}. A key that is attached to a lease also has the ID \
@@ -53,12 +56,13 @@ async function exportPairs(
   revision: number,
   signal: AbortSignal,
 ): Promise<number> {
-  const leases = new Map<bigint, RecordLease>();
+  const leases = new Map<bigint, RecordLease | undefined>();
   const fetchLeases = async (pairs: readonly KeyValue[]): Promise<void> => {
     const ids = new Set(pairs.map(({ lease }) => lease));
     const unknown = [...ids].filter((id) => id !== 0n && !leases.has(id));
     const lookUp = async (id: bigint): Promise<void> => {
-      leases.set(id, await outwaitRateLimit(client, signal, () => fetchLease(client, id)));
+      const fetch = () => fetchLease(client, id, revision === 0);
+      leases.set(id, await outwaitRateLimit(client, signal, fetch));
     };
     while (unknown.length > 0) await Promise.all(unknown.splice(0, LOOKUPS_MAX).map(lookUp));
   };
@@ -96,10 +100,16 @@ async function countPairs(client: Client, prefix: Buffer, revision: number) {
 }
 
 /**
- * Returns the lease's granted TTL. A lease that has ended since the exported revision gets the
- * shortest TTL, so that an import does not make its keys permanent.
+ * Returns the lease's granted TTL. A lease that ends during an export of the current revision is
+ * kept, or an import would make locks permanent. `--rev` recovers the keys of an ended lease, so
+ * they get none.
  */
-async function fetchLease(client: Client, id: bigint): Promise<RecordLease> {
+async function fetchLease(
+  client: Client,
+  id: bigint,
+  isCurrent: boolean,
+): Promise<RecordLease | undefined> {
   const { ttlSeconds, grantedTtlSeconds } = await client.leaseTimeToLive(id);
-  return { id, ttlSeconds: ttlSeconds < 0 ? 1 : grantedTtlSeconds };
+  if (ttlSeconds >= 0) return { id, ttlSeconds: grantedTtlSeconds };
+  return isCurrent ? { id, ttlSeconds: ENDED_LEASE_TTL_SECONDS } : undefined;
 }

@@ -15,6 +15,8 @@ export type Outcome = { readonly exitCode: number; readonly out: string; readonl
 export type RunOptions = {
   readonly input?: string | Buffer;
   readonly environment?: Readonly<Record<string, string>>;
+  /** Stdout is busy with its first chunk until this resolves. */
+  readonly atFirstOutput?: () => Promise<unknown>;
 };
 
 /** A command that has been started. */
@@ -42,7 +44,7 @@ export async function runCommand(
   args: readonly string[],
   options: RunOptions = {},
 ): Promise<Outcome> {
-  const output = keep();
+  const output = keep(options.atFirstOutput);
   const errorOutput = keep();
   const input = Readable.from(options.input === undefined ? [] : [Buffer.from(options.input)]);
   const terminal = createTerminal({ input, output, errorOutput }, options.environment ?? {});
@@ -135,14 +137,16 @@ type KeptOutput = Writable & {
   readonly has: (text: string) => Promise<void>;
 };
 
-function keep(): KeptOutput {
+function keep(atFirstChunk?: () => Promise<unknown>): KeptOutput {
   let kept = '';
   let seen = 0;
   const stream = new Writable({
     write: (chunk, _encoding, done) => {
+      const busy = kept === '' ? atFirstChunk?.() : undefined;
       kept += Buffer.from(chunk).toString();
       stream.emit('written');
-      done();
+      if (busy === undefined) done();
+      else busy.then(() => done(), done);
     },
   });
   const has = async (text: string): Promise<void> => {

@@ -62,11 +62,12 @@ export async function compareImages(
   const report = (text: string): void => task.report(`comparing at revision ${revision}: `, text);
   const comparison = await compareKeys(source, destination, report);
   const leases = coversLeases ? compareLeases(source, destination) : [];
-  const others = compareAuth(source, destination).concat(leases).slice(0, DIFFERENCES_MAX);
+  const auth = compareAuth(source, destination).slice(0, DIFFERENCES_MAX);
   // The operator may manage the users of a writable cluster, and equal passwords hash differently.
+  if (!isCopy) for (const each of auth) task.warnOnce(`${each}: migrate does not copy this`);
   // Such a cluster also raises a lease's TTL to its own minimum.
-  if (!isCopy) for (const each of others) task.warnOnce(`${each}: migrate does not copy this`);
-  const differences = comparison.differences.concat(isCopy ? others : []);
+  if (!isCopy) for (const each of leases.slice(0, DIFFERENCES_MAX)) task.warnOnce(each);
+  const differences = comparison.differences.concat(isCopy ? [...auth, ...leases] : []);
   if (differences.length > 0) throw new Divergence(revision, differences);
   return comparison;
 }

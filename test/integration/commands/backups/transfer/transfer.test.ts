@@ -3,8 +3,9 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import t from 'tap';
-import type { Client } from '../../../../../include/client.ts';
+import { type Client, PAGE_BYTES } from '../../../../../include/client.ts';
 import { ROOT } from '../../../../../include/kvstore.ts';
+import { runCommand } from '../../../../support/commands/fake-terminal.ts';
 import { startOneNode } from '../../../../support/commands/one-node.ts';
 import { enableAuth, PASSWORD } from '../../../../support/node/admit/auth-fixture.ts';
 import { temporaryDirectory } from '../../../../support/temporary-directory.ts';
@@ -85,15 +86,23 @@ t.test('export followed by import reproduces keys, values and leases', async (t)
   }
 });
 
-t.test('a pair whose lease has ended is exported, and expires after an import', async (t) => {
+t.test('a pair whose lease is gone is exported without it', async (t) => {
   const { client, run } = await startOneNode(t);
-  const { id } = await client.grantLease(600, { id: 7n });
+  const { id } = await client.grantLease(600);
   const { revision } = await client.put('a', '1', { lease: id });
   await client.revokeLease(id);
-  const { out } = await run(`export --rev ${revision}`);
-  t.equal(out, '{"key":"a","value":"1","lease":"0000000000000007","ttl":1}\n');
-  t.match(await run('import', out), { err: 'imported 1 keys in 1 transactions\n', exitCode: 0 });
-  if (t.passing()) await until(async () => (await client.get('a')) === undefined);
+  t.equal((await run(`export --rev ${revision}`)).out, '{"key":"a","value":"1"}\n');
+});
+
+t.test('a pair whose lease ends during an export stays leased', async (t) => {
+  const { client, run, environment } = await startOneNode(t);
+  await client.put('a', 'v'.repeat(PAGE_BYTES));
+  await client.put('z', '1', { lease: (await client.grantLease(600, { id: 7n })).id });
+  const atFirstOutput = () => client.revokeLease(7n);
+  const { out } = await runCommand(['export'], { environment, atFirstOutput });
+  t.equal(out.split('\n')[1], '{"key":"z","value":"1","lease":"0000000000000007","ttl":60}');
+  t.match(await run('import', out), { exitCode: 0 });
+  t.equal((await client.get('z'))?.lease, 7n);
 });
 
 t.test('an import outlasts a lease that its first and last keys share', async (t) => {
