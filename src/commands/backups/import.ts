@@ -62,7 +62,7 @@ type ImportFlags = InferredOptionTypes<typeof IMPORT_FLAGS>;
 /** Maximum number of transactions in flight. */
 const BATCHES_MAX = 8;
 
-/** Attempts of a transaction whose leases keep expiring before it commits. Then the import fails. */
+/** Attempts of a transaction whose leases keep expiring before it commits. */
 const LEASE_ATTEMPTS_MAX = 10;
 
 /** Number of keys between two progress messages. */

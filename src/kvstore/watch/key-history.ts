@@ -34,7 +34,7 @@ type KeyHistory = {
   readonly isMidRevision: boolean;
 };
 
-/** A change's place in the chain. Its record may end after the links, so a search copies no value. */
+/** A change's place in the chain. Its record may end after the links, without the value. */
 type Link = { readonly number: number; readonly key: Buffer; readonly record: Buffer };
 
 /**
