@@ -70,7 +70,6 @@ import type { ClientPart } from './clients.ts';
 import type {
   Alarm,
   AuthQuery,
-  CopyRequest,
   DowngradeRequest,
   KeyValue,
   TableSize,
@@ -84,7 +83,6 @@ import type {
   ClientControlReply,
   ClientsReply,
   CompactReply,
-  CopyReply,
   DefragmentReply,
   DeleteRangeReply,
   DowngradeReply,
@@ -471,6 +469,4 @@ export type OperatorClient = CoreClient & {
   readonly standing: (options?: StatusOptions) => Promise<StandingReply>;
   /** Returns the times of revisions, and the revision at a time. It is linearizable. */
   readonly times: (request: TimesRequest, options?: CallOptions) => Promise<TimesReply>;
-  /** Sends a request of `kvorum migrate` to a copy. */
-  readonly copy: (request: CopyRequest, options?: CallOptions) => Promise<CopyReply>;
 } & AdminRequests;

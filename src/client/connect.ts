@@ -16,7 +16,6 @@ import {
   DEFRAG_TIMEOUT_MS,
   DIAL_TIMEOUT_MS,
   ENDPOINTS_MAX,
-  type OperatorClient,
   type WatchOptions,
 } from '../../include/client.ts';
 import { AlarmAction, type KeyValue, OpKind, type TxnRequest } from '../../include/kvstore.ts';
@@ -37,6 +36,7 @@ import { placementProblem } from '../base/placement.ts';
 import { createRandom, generateSeed, type Random } from '../base/random.ts';
 import type { OpenStream } from '../rpc/connections/dial.ts';
 import type { FileSettings } from '../tls/server-side.ts';
+import type { CommandClient } from './command-client.ts';
 import { authRequests } from './operations/auth.ts';
 import { awaitCleanUps, cleanUp, reversibly } from './operations/clean-up.ts';
 import { readHistory } from './operations/history.ts';
@@ -113,7 +113,7 @@ export function connect(
   options: ClientOptions,
   environment: Partial<ClientEnvironment> = {},
   followsRestores = false,
-): OperatorClient {
+): CommandClient {
   const endpoints = parseEndpoints(options.endpoints);
   const problem = placementProblem({ zone: options.zone ?? '' });
   if (problem !== false) throw invalidArgument(`connect: ${problem}`);
@@ -331,7 +331,7 @@ function leaseRequests(parts: ClientParts): LeaseRequests {
 }
 
 type ClusterRequests = Pick<
-  OperatorClient,
+  CommandClient,
   | 'compact'
   | 'defragment'
   | 'status'
@@ -400,7 +400,7 @@ function clusterRequests({ send }: ClientParts): ClusterRequests {
 }
 
 type ClientRequests = Pick<
-  OperatorClient,
+  CommandClient,
   'clients' | 'disconnectClients' | 'blockClients' | 'unblockClients'
 >;
 

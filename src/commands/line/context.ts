@@ -4,7 +4,8 @@
  */
 
 import { existsSync } from 'node:fs';
-import type { ClientEvent, ClientOptions, OperatorClient } from '../../../include/client.ts';
+import type { ClientEvent, ClientOptions } from '../../../include/client.ts';
+import type { CommandClient } from '../../client/command-client.ts';
 import { connect } from '../../client/connect.ts';
 import { runtimeOf } from '../../client/operations/runtime.ts';
 import { formatEndpoint } from '../../client/routing/endpoint.ts';
@@ -34,7 +35,7 @@ export type CommandContext = {
   /** Runs a command line within this context; never rejects. */
   readonly run: (args: readonly string[], context: CommandContext) => Promise<ExitCode>;
   /** Open clients, keyed by their settings. */
-  readonly clients: Map<string, OperatorClient>;
+  readonly clients: Map<string, CommandClient>;
   /** Source of interrupts in a shell. If absent, interrupts are process signals. */
   readonly interrupts?: Interrupts;
   /** True under `kvorum etcdctl` and `etcdutl`, which parse and print as etcd's programs do. */
@@ -46,7 +47,7 @@ export type CommandContext = {
 /** A command's global settings, with the client and printer that they select. */
 export type Invocation = {
   readonly settings: Settings;
-  readonly client: OperatorClient;
+  readonly client: CommandClient;
   readonly printer: Printer;
   readonly scheme: MemberScheme;
   readonly isEtcdctl: boolean;
@@ -112,7 +113,7 @@ export function openClient(
   endpoints: readonly string[],
   followsRestores: boolean = false,
   fileSettings: FileSettings = TLS_FILE_FLAGS,
-): OperatorClient {
+): CommandClient {
   const { tls, verbose, login, token } = settings;
   const { requestTimeoutMs, dialTimeoutMs, requestBytesMax } = settings;
   const limits = { requestTimeoutMs, dialTimeoutMs, requestBytesMax };

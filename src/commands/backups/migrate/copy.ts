@@ -1,6 +1,5 @@
 /** Writes to a kvorum cluster that is a read-only copy (include/copy.ts). */
 
-import type { OperatorClient } from '../../../../include/client.ts';
 import {
   COPY_CHANGES_MAX,
   CopyAction,
@@ -10,6 +9,7 @@ import {
 } from '../../../../include/kvstore.ts';
 import { type CopyReply, ErrorCode, FrameType, supports } from '../../../../include/rpc.ts';
 import { hasCode } from '../../../base/errors.ts';
+import type { CommandClient } from '../../../client/command-client.ts';
 import { txnRequest } from '../../../client/requests/transactions.ts';
 import { CommandError, ExitCode } from '../../line/errors.ts';
 import { createKvorumSide, operationOf } from './kvorum-side.ts';
@@ -21,7 +21,7 @@ const IN_FLIGHT_BYTES_MAX = 512 * 1024;
 
 /** Starts a new epoch if the cluster is a copy. Returns undefined if it never was one. */
 export async function claimCopy(
-  client: OperatorClient,
+  client: CommandClient,
   action: typeof CopyAction.Claim | typeof CopyAction.Demote,
 ): Promise<CopyReply | undefined> {
   if (!supports((await client.status()).clusterVersion, FrameType.Copy)) return undefined;
@@ -34,10 +34,10 @@ export class CopyWriter implements Writer {
   revision: number;
   /** The source's revisions up to this one may lack changes. */
   compactedUpTo = 0;
-  readonly #client: OperatorClient;
+  readonly #client: CommandClient;
   readonly #epoch: number;
 
-  constructor(client: OperatorClient, { revision, epoch }: CopyReply) {
+  constructor(client: CommandClient, { revision, epoch }: CopyReply) {
     this.revision = revision;
     this.#client = client;
     this.#epoch = epoch;

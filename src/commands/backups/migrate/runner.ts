@@ -1,9 +1,9 @@
 /** The procedures of `kvorum migrate`: following a source, cutting over, and giving that up. */
 
 import { setTimeout as wait } from 'node:timers/promises';
-import type { OperatorClient } from '../../../../include/client.ts';
 import { CopyAction, CopyPhase } from '../../../../include/kvstore.ts';
 import { messageOf } from '../../../base/errors.ts';
+import type { CommandClient } from '../../../client/command-client.ts';
 import { CommandError, ExitCode } from '../../line/errors.ts';
 import { CopyWriter, claimCopy } from './copy.ts';
 import type { EtcdChannel } from './etcd-channel.ts';
@@ -35,7 +35,7 @@ const MANUAL_ABORT =
 
 /** The two clusters of a migration. */
 export type Clusters = {
-  readonly client: OperatorClient;
+  readonly client: CommandClient;
   readonly channel: EtcdChannel;
   readonly isFromEtcd: boolean;
 };
