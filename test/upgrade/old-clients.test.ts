@@ -121,8 +121,11 @@ async function writeToCopy(t: Test, { program }: Unpacked, source: ProcessCluste
 function typeArgumentsIn(directory: string): Map<string, string> {
   const files = globSync('{include,src/client}/**/*.ts', { cwd: directory });
   const text = files.map((file) => readFileSync(join(directory, file), 'utf8')).join('\n');
-  const found = [...text.matchAll(/^export type (\w+)(<[\w, ]+>)/gm)];
-  return new Map(found.map(([, name, list]) => [name!, list!.replace(/\w+/g, 'string')]));
+  const found = [...text.matchAll(/^export type (\w+)(<[\w, ']+>)/gm)];
+  // A parameter that extends a literal gets that literal.
+  const fill = (list: string): string =>
+    list.replace(/\w+(?: extends ('\w+'))?/g, (_, literal) => literal ?? 'string');
+  return new Map(found.map(([, name, list]) => [name!, fill(list!)]));
 }
 
 /** Returns TypeScript that passes old values to today's API and uses its results as old ones. */
