@@ -1,6 +1,6 @@
 /** How tests wait. Every wait has a deadline, and its error says what it waited for. */
 
-import { setTimeout as sleep } from 'node:timers/promises';
+import { setImmediate as immediate, setTimeout as sleep } from 'node:timers/promises';
 
 /** Only bounds a hang, and is not a speed target. */
 const WAIT_MS = 180_000;
@@ -70,8 +70,10 @@ export async function inTime<T>(promise: Promise<T>, what: Subject, timeoutMs = 
 }
 
 /** Lets other work run for a few milliseconds. */
-export function nextTick(): Promise<void> {
-  return sleep(TICK_MS);
+export async function nextTick(): Promise<void> {
+  // On a busy machine, the timer alone can fire before the immediates that are already pending.
+  await immediate();
+  await sleep(TICK_MS);
 }
 
 /** The pause between two polls of other processes, each of which costs CPU time on both sides. */
