@@ -8,7 +8,7 @@ import manifest from '../../../package.json' with { type: 'json' };
 import { Child } from '../../support/child.ts';
 import { serve, startFakeNode } from '../../support/client/fake-node.ts';
 import type { Outcome } from '../../support/commands/fake-terminal.ts';
-import { COMMAND } from '../../support/program.ts';
+import { COMMAND, PROGRAM } from '../../support/program.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { until } from '../../support/wait.ts';
 
@@ -130,11 +130,17 @@ t.test('the process exits with 141 when its stdout is closed', async (t) => {
 const skip = process.platform !== 'linux' && 'only Linux has /proc';
 
 t.test('the process has the name of its link, and keeps its command line', { skip }, async (t) => {
-  // A link to the executable, and one to the script, as npm installs it.
-  for (const slot of [0, COMMAND.length - 1]) {
-    const link = join(temporaryDirectory(t), 'my-store');
-    symlinkSync(COMMAND[slot], link);
-    const words = [...COMMAND.with(slot, link), 'shell', `--endpoints=${node.endpoint}`];
+  const link = (target: string, name: string) => {
+    const path = join(temporaryDirectory(t), name);
+    symlinkSync(target, path);
+    return path;
+  };
+  for (const start of [
+    COMMAND.with(0, link(COMMAND[0], 'my-store')),
+    // npm links the script, whose first line starts `node`, whatever file that name leads to.
+    [link(process.execPath, 'node'), link(PROGRAM, 'my-store')],
+  ]) {
+    const words = [...start, 'shell', `--endpoints=${node.endpoint}`];
     const child = new Child(words, { isInteractive: true }).endWith(t);
     child.process.stdin!.write('get a\n');
     await child.printed('A\n');
