@@ -11,6 +11,10 @@ export * from './error-codes.ts';
 
 const { Safe, Unknown, Never } = Retry;
 
+/** The message of SnapshotFailed for a read on a member that is receiving its first snapshot. */
+export const NO_DATA_YET =
+  'kvorum: this member has no data yet, and is catching up from a snapshot; use another member';
+
 const UNSUPPORTED = 'kvorum: the previous release does not support';
 
 /** The retry rule and the message of each error. A message matches etcd's if etcd has the error. */

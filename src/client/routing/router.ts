@@ -139,7 +139,7 @@ export class Router implements LinkOwner {
     const dispatcher = this.#dispatcher;
     if (dispatcher.sessions.retryInNewSession(call, error)) return;
     if (retryAfterLogin(dispatcher, link, call, error)) return;
-    const isFinal = isOnlyFor(call, link) || this.#nodes.isFinal(error.code);
+    const isFinal = isOnlyFor(call, link) || this.#nodes.isFinal(error, call.request);
     if (isFinal || !mayRetry(call, error)) return dispatcher.fail(call, rejectedError(call, error));
     if (error.retry === Retry.Unknown) call.isOutcomeUnknown = true;
     link.recordFailure(error.message, this.clock.nowMs());

@@ -131,8 +131,7 @@ export class Forwarder {
   #hasReached(index: LogIndex): boolean {
     const { isStopped, isCorrupt, isInstalling, store, snapshotWait } = this.#member;
     if (isStopped || isCorrupt || (!isInstalling && store.applied().index >= index)) return true;
-    // A member with data would forget the hold at a restart, and serve reads that miss the write.
-    return store.applied().index === 0 && snapshotWait.holdReadsUntil(index);
+    return snapshotWait.holdReadsUntil(index);
   }
 
   /** Passes on the held responses that this member has caught up with. Call it after apply. */

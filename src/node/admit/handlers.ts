@@ -13,7 +13,6 @@ import { countServed } from '../../base/served-count.ts';
 import type { Member } from '../member/member.ts';
 import type { ReadRequest } from '../read/read-index-queue.ts';
 import type { Responder } from '../respond/responder.ts';
-import { rejectUntilSnapshot } from '../snapshots/snapshot-wait.ts';
 import { checkRead, checkWrite, rejectWhileInstalling, turnAway } from './checks.ts';
 
 /**
@@ -49,7 +48,7 @@ export function handleRead(
   if (isClientRead) countServed();
   const isHeld = standing.isBehind && isClientRead;
   if ((isLinearizable || isHeld) && member.snapshotWait.isLong) {
-    rejectUntilSnapshot(responder, id);
+    member.snapshotWait.reject(responder, id);
   } else if (isLinearizable) {
     const receivedMs = member.options.clock.nowMs();
     member.reads.add({ responder, id, request, term: raft.term, receivedMs });

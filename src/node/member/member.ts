@@ -48,7 +48,7 @@ import { type Read, ReadIndexQueue } from '../read/read-index-queue.ts';
 import { ReadServer } from '../read/read-server.ts';
 import { describeWithUnreachable, redirect } from '../respond/redirect.ts';
 import type { Responder } from '../respond/responder.ts';
-import { rejectUntilSnapshot, SnapshotWait } from '../snapshots/snapshot-wait.ts';
+import { SnapshotWait } from '../snapshots/snapshot-wait.ts';
 import { type Applying, createApplying } from './applying.ts';
 import { type Background, createBackground } from './background.ts';
 import { type Cluster, createCluster } from './cluster.ts';
@@ -524,7 +524,7 @@ export class Member implements MemberLoop {
     });
     if (this.snapshotWait.isLong) {
       this.reads.expire(Number.POSITIVE_INFINITY, ({ responder, id }) =>
-        rejectUntilSnapshot(responder, id),
+        this.snapshotWait.reject(responder, id),
       );
     }
     this.reads.expire(nowMs, (read, stage) => {

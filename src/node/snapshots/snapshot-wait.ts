@@ -2,7 +2,11 @@
  * A member applies nothing while it receives or installs a snapshot, and requests wait for a short
  * transfer. During a long one, reads that need a current store are handed back: a native client
  * tries another member, a gateway keeps them waiting, and a health check fails. A forwarded write
- * waits, unless this member has no data yet and can acknowledge it at once.
+ * waits too.
+ *
+ * A new member of etcd serves no connections yet, so its clients use the others. To cost them no
+ * requests either, a member that has no data yet acknowledges forwarded writes at once, and its
+ * gateway rejects ranges, which those clients repeat elsewhere.
  */
 
 import {
@@ -12,13 +16,15 @@ import {
   type NodeId,
   type SnapshotMeta,
 } from '../../../include/node.ts';
-import { ErrorCode } from '../../../include/rpc.ts';
+import { ErrorCode, NO_DATA_YET } from '../../../include/rpc.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { StateVersion } from '../../rpc/connections/state-version.ts';
 import type { Responder } from '../respond/responder.ts';
 
 /** Milliseconds after which a transfer counts as long. */
 const SNAPSHOT_WAIT_MS = 1_000;
+
+const CATCHING_UP = 'kvorum: this member is catching up from a snapshot; use another member';
 
 type WaitingMember = {
   readonly options: {
@@ -27,6 +33,7 @@ type WaitingMember = {
   };
   readonly cluster: { readonly standing: { readonly awaitIndex: (index: LogIndex) => void } };
   readonly raft: { readonly leader: NodeId };
+  readonly store: { readonly applied: () => { readonly index: LogIndex } };
   readonly isInstalling: boolean;
   readonly isCorrupt: boolean;
 };
@@ -69,19 +76,23 @@ export class SnapshotWait {
   }
 
   /**
-   * During a long transfer, keeps local reads, cached responses and new watches from showing a
-   * state before `index`. Returns whether it did, in which case that write may be acknowledged.
+   * During a long first transfer, keeps local reads, cached responses and new watches from showing
+   * a state before `index`. Returns whether it did, in which case that write may be acknowledged.
    */
   holdReadsUntil(index: LogIndex): boolean {
-    if (!this.isLong) return false;
+    // A member with data would forget the hold at a restart, and serve reads that miss the write.
+    if (this.#hasData || !this.isLong) return false;
     this.#member.cluster.standing.awaitIndex(index);
     this.#member.options.stateVersion.increment();
     return true;
   }
-}
 
-/** Rejects a request with a code on which clients of every release fail over. */
-export function rejectUntilSnapshot(responder: Responder, id: number): void {
-  const detail = 'kvorum: this member is catching up from a snapshot; use another member';
-  responder.reject(id, ErrorCode.SnapshotFailed, detail);
+  /** Hands a read back, with a code on which clients of every release fail over. */
+  reject(responder: Responder, id: number): void {
+    responder.reject(id, ErrorCode.SnapshotFailed, this.#hasData ? CATCHING_UP : NO_DATA_YET);
+  }
+
+  get #hasData(): boolean {
+    return this.#member.store.applied().index > 0;
+  }
 }

@@ -9,7 +9,6 @@ import { createRandom } from '../../../src/base/random.ts';
 import { NodeClient } from '../../../src/gateway/calls/node-client.ts';
 import { GATEWAY_CALLER } from '../../../src/gateway/calls/principal.ts';
 import { ReadServer } from '../../../src/node/read/read-server.ts';
-import { rejectUntilSnapshot } from '../../../src/node/snapshots/snapshot-wait.ts';
 import { LoneMember } from '../../support/node/lone-member.ts';
 import { ManualClock } from '../../support/rpc/manual-clock.ts';
 import { until } from '../../support/wait.ts';
@@ -38,7 +37,7 @@ async function start(t, options) {
   t.capture(ReadServer.prototype, 'serveLocal', function (read) {
     held.push({ read, serve: () => serveLocal.call(this, read) });
   });
-  return { node, held };
+  return { node, held, member };
 }
 
 /** Sends a range that the node holds, and returns after the range's deadline. */
@@ -64,12 +63,12 @@ t.test('an overdue range times out once the node gives it up', async (t) => {
 
 t.test('a range waits for a snapshot beyond its timeout', async (t) => {
   const clock = new ManualClock();
-  const { node, held } = await start(t, { clock });
+  const { node, held, member } = await start(t, { clock });
   const outcome = node.request(RANGE, GATEWAY_CALLER, 2 * BACKOFF_MAX_MS);
   for (let count = 0; count < 5; count += 1) {
     await until(() => held.length > 0);
     const { read } = held.pop();
-    rejectUntilSnapshot(read.responder, read.id);
+    member.snapshotWait.reject(read.responder, read.id);
     await node.status();
     clock.advance(1.5 * BACKOFF_MAX_MS);
   }

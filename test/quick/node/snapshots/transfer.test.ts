@@ -14,7 +14,7 @@ import { putOf, rangeOf } from '../../../support/kvstore/store-requests.ts';
 import { GrowingCluster } from '../../../support/node/growing-cluster.ts';
 import { ManualClock } from '../../../support/rpc/manual-clock.ts';
 import { CLIENT_HELLO, RawClient } from '../../../support/rpc/raw-client.ts';
-import { until } from '../../../support/wait.ts';
+import { inTime, until } from '../../../support/wait.ts';
 
 t.test('failed transfers back off, until the peer reconnects', async (t) => {
   const clock = new ManualClock();
@@ -39,7 +39,7 @@ t.test('failed transfers back off, until the peer reconnects', async (t) => {
 });
 
 t.test(
-  'during a long transfer only a new member serves writes, and a gateway keeps reads waiting',
+  'during a long transfer requests wait, but a new member serves writes and rejects ranges',
   async (t) => {
     const cluster = await GrowingCluster.start(t, { electionMs: 60_000, secret: 'gateway' });
     await cluster.add(cluster.client([0]), true);
@@ -72,7 +72,6 @@ t.test(
     const probe = (serializable) =>
       gateway.requestLocal({ type: FrameType.Range, body: { ...rangeOf('key'), serializable } });
     await t.rejects(probe(false), rejection);
-    const waiting = get(false);
     await t.resolves(get(true));
     const listed = send(FrameType.MemberList, { serializable: false });
     const events = [];
@@ -84,6 +83,9 @@ t.test(
     const { applied } = member.store;
     member.store.applied = () => ({ ...applied(), index: 0 });
     await held;
+    const noData = { code: ErrorCode.SnapshotFailed, message: /no data yet.*use another member/ };
+    for (const serializable of [true, false])
+      await t.rejects(inTime(get(serializable), 'the rejection', 30_000), noData);
     const native = new RawClient(cluster.nodes.get(1).openStream());
     t.teardown(() => native.close());
     native.write((writer) => writeHello(writer, CLIENT_HELLO));
@@ -93,6 +95,7 @@ t.test(
     await native.heard(2);
     t.equal(native.lastError?.code, ErrorCode.NoLeader, "it cannot know a native client's user");
     member.store.applied = applied;
+    const waiting = get(false);
     await t.rejects(probe(true), rejection, 'a local read would miss that write');
     await t.resolves(cluster.client([1, 0]).get('key'), 'a native client fails over');
 
