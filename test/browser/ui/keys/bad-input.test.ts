@@ -34,7 +34,7 @@ t.test('the key browser handles unusual input and failures', needsBrowser(), asy
     await value.fill(`${large}y`);
     await button('Save').click();
     await page.getByText('version 2').waitFor();
-    await button('Edit full value').click();
+    t.equal((await value.inputValue()).length, large.length + 1, 'the editor stays open');
     t.equal((await client.get('large'))?.value.length, large.length + 1);
     await value.fill(`${large}${'y'.repeat(100_000)}`);
     await button('Save').click();
