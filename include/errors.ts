@@ -11,7 +11,7 @@ export * from './error-codes.ts';
 
 const { Safe, Unknown, Never } = Retry;
 
-/** The message of SnapshotFailed for a read on a member that is receiving its first snapshot. */
+/** SnapshotFailed's message on a member without data. Its gateway recognizes this exact text. */
 export const NO_DATA_YET =
   'kvorum: this member has no data yet, and is catching up from a snapshot; use another member';
 

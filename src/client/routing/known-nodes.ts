@@ -8,15 +8,7 @@
  */
 
 import { LEARNED_NODES_MAX } from '../../../include/client.ts';
-import {
-  ErrorCode,
-  FrameType,
-  type KvorumError,
-  NO_DATA_YET,
-  type Redirect,
-  type Request,
-} from '../../../include/rpc.ts';
-import { replyTypeOf } from './call.ts';
+import { ErrorCode, type Redirect } from '../../../include/rpc.ts';
 import { type Endpoint, formatEndpoint } from './endpoint.ts';
 import type { Link } from './link.ts';
 import type { RouterOptions } from './router-options.ts';
@@ -74,10 +66,7 @@ export class KnownNodes {
    * Returns true if a node-specific error should be reported instead of retried elsewhere. That
    * applies when the client was configured with a single node and has not failed over from it.
    */
-  isFinal({ code, message }: KvorumError, request: Request): boolean {
-    // A gateway has no other node, but its client may have. etcd's clients repeat a Range there.
-    if (message === NO_DATA_YET)
-      return this.local !== undefined && replyTypeOf(request) === FrameType.Range;
+  isFinal(code: ErrorCode): boolean {
     const isNodeSpecific = code === ErrorCode.CorruptCluster || code === ErrorCode.DataLoss;
     const isLost = this.#pin !== this.#endpoints[0];
     return isNodeSpecific && (this.#endpoints.length === 1 || (this.discoversMembers && !isLost));

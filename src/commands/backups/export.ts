@@ -25,7 +25,8 @@ const ENDED_LEASE_TTL_SECONDS = 60;
 const DETAILS = `\
 Writes one JSON object per key to stdout, such as {"key":"a","value":"10"}. Bytes that are not \
 valid UTF-8 are written as {"base64":"..."}. A key that is attached to a lease also has the ID \
-and TTL of the lease. Progress and a summary go to stderr.`;
+and TTL of the lease. With --rev, a key whose lease has ended is exported without one. \
+Progress and a summary go to stderr.`;
 
 export const command: Command = defineCommand({
   summary: 'export keys and values as JSON lines',

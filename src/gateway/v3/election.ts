@@ -94,7 +94,7 @@ async function leader(
   call: Call<LeaderResponse>,
 ): Promise<LeaderResponse> {
   const reply = await readOldest(contender, prefixOf(name), call);
-  const kv = reply.kvs[0];
+  const kv = reply.oldest;
   if (kv === undefined) throw new RpcError(GrpcCode.Unknown, 'election: no leader');
   return { header: contender.node.header(reply), kv: pairOf(kv) };
 }
@@ -114,7 +114,7 @@ async function observe(first: Contender, name: Buffer, call: Call<LeaderResponse
   for (let isResumed = false; !call.isEnded; isResumed = true) {
     const caller = isResumed ? { ...admitted(call), principal } : call;
     const reply = await readOldest(contender, prefix, caller);
-    const found = reply.kvs[0];
+    const found = reply.oldest;
     const { revision } = reply;
     const key = found?.key;
     if (found !== undefined) send(revision, pairOf(found));

@@ -4,9 +4,9 @@
  * tries another member, a gateway keeps them waiting, and a health check fails. A forwarded write
  * waits too.
  *
- * A new member of etcd serves no connections yet, so its clients use the others. To cost them no
- * requests either, a member that has no data yet acknowledges forwarded writes at once, and its
- * gateway rejects ranges, which those clients repeat elsewhere.
+ * A new member of etcd serves no connections yet, so its clients use the others. Here, a member
+ * that has no data yet acknowledges forwarded writes at once, and its gateway rejects ranges, which
+ * those clients retry elsewhere.
  */
 
 import {

@@ -1,11 +1,16 @@
-/** A member that waits for a snapshot reports that to its health checks. */
+/** What etcd's clients and the health checks get from a member that waits for a snapshot. */
 
 import t from 'tap';
+import { GrpcCode } from '../../../../include/gateway.ts';
+import { ErrorCode, NO_DATA_YET } from '../../../../include/rpc.ts';
 import { AuthService } from '../../../../src/etcd/schema/auth.ts';
 import { HealthService } from '../../../../src/etcd/schema/health.ts';
 import { KVService } from '../../../../src/etcd/schema/kv.ts';
+import { ElectionService } from '../../../../src/etcd/schema/v3election.ts';
+import { GrpcClient } from '../../../support/conformance/grpc-client.ts';
 import { PacedClient } from '../../../support/conformance/paced-client.ts';
 import { startInProcess } from '../../../support/gateway/in-process.ts';
+import { until } from '../../../support/wait.ts';
 
 const [SERVING, NOT_SERVING] = [1, 2];
 
@@ -27,4 +32,35 @@ t.test('during a long transfer a member is alive but not ready, and its reads wa
   delete member.snapshotWait.isLong;
   await t.resolves(Promise.all(reads));
   t.strictSame(await health(), [200, 200, SERVING]);
+});
+
+t.test('a member without data rejects ranges, and keeps other reads waiting', async (t) => {
+  const { port, member } = await startInProcess(t);
+  const [grpc, paced] = [GrpcClient, PacedClient].map((Client) => new Client(`127.0.0.1:${port}`));
+  t.teardown(() => [grpc.close(), paced.close()]);
+  const name = Buffer.from('election');
+  await grpc.call(ElectionService.Campaign, { name, value: Buffer.from('first') });
+  Object.defineProperty(member.snapshotWait, 'isLong', { value: true, configurable: true });
+  let rejectedCount = 0;
+  member.snapshotWait.reject = (responder, id) => {
+    rejectedCount += 1;
+    responder.reject(id, ErrorCode.SnapshotFailed, NO_DATA_YET);
+  };
+  const { cause } = await grpc.call(KVService.Range, { key: name }).catch((error) => error);
+  t.equal(Number(cause.code), GrpcCode.Unavailable, "etcd's clients retry it elsewhere");
+
+  const reads = [];
+  for (const read of [
+    () => paced.start(ElectionService.Observe, { name }).next(),
+    () => grpc.call(ElectionService.Leader, { name }),
+    () => grpc.call(KVService.Txn, { success: [{ request_range: { key: name } }] }),
+  ]) {
+    const before = rejectedCount;
+    reads.push(read().catch((error) => error));
+    await until(() => rejectedCount > before);
+  }
+  delete member.snapshotWait.isLong;
+  const [observed, leader, txn] = await Promise.all(reads);
+  t.strictSame([`${observed.kv?.value}`, `${leader.kv?.value}`], ['first', 'first']);
+  t.equal(txn.succeeded, true);
 });
