@@ -148,7 +148,7 @@ export class Router implements LinkOwner {
     if (dispatcher.sessions.retryInNewSession(call, error)) return;
     if (retryAfterLogin(dispatcher, link, call, error)) return;
     // A gateway has no other node. As in etcd, its reads wait for a snapshot however long it takes.
-    // But etcd's clients never reach a member without data, and they retry a Range elsewhere.
+    // But a new etcd member accepts no clients, so reject a Range, which they retry elsewhere.
     const awaitsSnapshot = error.code === ErrorCode.SnapshotFailed && this.options.awaitsReads;
     const isPassedOn =
       awaitsSnapshot &&

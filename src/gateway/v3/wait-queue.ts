@@ -20,7 +20,12 @@ import {
   SortTarget,
   type TxnOp,
 } from '../../../include/kvstore.ts';
-import { FrameType, type ReplyHeader, type TxnReply } from '../../../include/rpc.ts';
+import {
+  FrameType,
+  type RangeReply,
+  type ReplyHeader,
+  type TxnReply,
+} from '../../../include/rpc.ts';
 import { IterableWatch } from '../../client/operations/watcher.ts';
 import {
   deleteRequest,
@@ -161,16 +166,14 @@ function firstPairOf({ results: [first] }: TxnReply): KeyValue | undefined {
   return first?.kind === OpKind.Range ? first.result.kvs[0] : undefined;
 }
 
-/** Reads the oldest pair under a prefix. Unlike a Range, a Txn waits for a member's first data. */
+/** Reads the oldest key-value pair under a prefix. */
 export async function readOldest(
   contender: Contender,
   prefix: Buffer,
   caller: Caller,
-): Promise<ReplyHeader & { readonly oldest: KeyValue | undefined }> {
-  const request = firstByCreation(prefix, { sortOrder: SortOrder.Ascend });
-  const body = { compares: [], success: [{ kind: OpKind.Range, request }], failure: [] };
-  const reply = await contender.node.request({ type: FrameType.Txn, body }, caller);
-  return { ...reply, oldest: firstPairOf(reply) };
+): Promise<RangeReply> {
+  const body = firstByCreation(prefix, { sortOrder: SortOrder.Ascend });
+  return contender.node.request({ type: FrameType.Range, body }, caller);
 }
 
 /** Runs a transaction conditional on a key's create revision. 0 means that the key is absent. */

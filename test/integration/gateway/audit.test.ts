@@ -121,3 +121,13 @@ t.test('locks, elections, membership and log level changes have the client addre
     methods.map((method) => [method, '127.0.0.1']),
   );
 });
+
+t.test("an election's read is logged as a get of its prefix", async (t) => {
+  const { lone, gateway, path } = await startAudited(t);
+  await enableAuth(t, [lone.endpoint]);
+  const url = `http://127.0.0.1:${gateway.ports[0]}/v3/election/leader`;
+  await (await fetch(url, { method: 'POST', body: JSON.stringify({ name: 'Yg==' }) })).text();
+  await lone.stop();
+  const rejected = parseLines(readFileSync(path, 'utf8')).filter(({ outcome }) => outcome !== 'ok');
+  t.match(rejected, [{ method: 'get', key: 'b/', outcome: 'UserEmpty' }]);
+});
