@@ -20,6 +20,11 @@ export type Clock = {
   readonly every: (periodMs: number, run: () => void) => Timer;
 };
 
+/** Resolves after `delayMs` on a clock. Does not keep the process alive by itself. */
+export function sleep(clock: Pick<Clock, 'after'>, delayMs: number): Promise<void> {
+  return new Promise((resolve) => void clock.after(delayMs, resolve));
+}
+
 /** Returns monotonic milliseconds that are the same in all threads. */
 export function systemMs(): number {
   return Number(process.hrtime.bigint()) / 1_000_000;

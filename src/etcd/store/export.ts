@@ -18,7 +18,7 @@ import {
 } from '../../../include/kvstore.ts';
 import { MemberGoal, type MemberRecord, type NodeId } from '../../../include/node.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
-import type { Clock } from '../../base/clock.ts';
+import { type Clock, sleep } from '../../base/clock.ts';
 import { shownUrls } from '../../base/member-urls.ts';
 import { type Access, mergePermissions, partsWithin } from '../../kvstore/auth/key-permissions.ts';
 import { decodeAlarms, isAlarmsKey } from '../../kvstore/records/alarms.ts';
@@ -79,7 +79,7 @@ export async function saveDatabase<T>(
       return await save(format);
     } catch (cause) {
       if (!format.isDeleting || attempt === ATTEMPTS_MAX) throw cause;
-      await new Promise<void>((resolve) => void clock.after(PAUSE_MS, resolve));
+      await sleep(clock, PAUSE_MS);
     }
   }
 }

@@ -3,7 +3,7 @@
 import { GrpcCode } from '../../../include/gateway.ts';
 import { EventKind, NO_RANGE_END, type WatchEvent } from '../../../include/kvstore.ts';
 import { ErrorCode, type ReplyHeader } from '../../../include/rpc.ts';
-import { hasCode, ignoreCode } from '../../base/errors.ts';
+import { hasCode } from '../../base/errors.ts';
 import { prefixEnd } from '../../client/requests/key-requests.ts';
 import type { KeyValue } from '../../etcd/schema/mvccpb.ts';
 import {
@@ -93,8 +93,7 @@ async function leader(
   name: Buffer,
   call: Call<LeaderResponse>,
 ): Promise<LeaderResponse> {
-  const prefix = prefixOf(name);
-  const reply = await afterSnapshot(contender.node, () => readOldest(contender, prefix, call));
+  const reply = await readOldest(contender, prefixOf(name), call);
   const kv = reply.kvs[0];
   if (kv === undefined) throw new RpcError(GrpcCode.Unknown, 'election: no leader');
   return { header: contender.node.header(reply), kv: pairOf(kv) };
@@ -102,18 +101,6 @@ async function leader(
 
 function resign(contender: Contender, { key, rev }: LeaderKey): Promise<ReplyHeader> {
   return ifCreatedAt(contender, key, rev, [deleteOp(key)]);
-}
-
-/** Milliseconds between an election's reads while the node receives its first snapshot. */
-const SNAPSHOT_POLL_MS = 250;
-
-/** Repeats a read that a member without data rejects, because no client reopens an Observe. */
-async function afterSnapshot<T>({ clock }: NodeClient, read: () => Promise<T>): Promise<T> {
-  for (;;) {
-    const reply = await read().catch(ignoreCode(ErrorCode.SnapshotFailed));
-    if (reply !== undefined) return reply;
-    await new Promise<void>((resolve) => void clock.after(SNAPSHOT_POLL_MS, resolve));
-  }
 }
 
 /** Streams the current leader, each value that it proclaims, and each new leader. */
@@ -126,7 +113,7 @@ async function observe(first: Contender, name: Buffer, call: Call<LeaderResponse
   const contender = { ...first, principal };
   for (let isResumed = false; !call.isEnded; isResumed = true) {
     const caller = isResumed ? { ...admitted(call), principal } : call;
-    const reply = await afterSnapshot(node, () => readOldest(contender, prefix, caller));
+    const reply = await readOldest(contender, prefix, caller);
     const found = reply.kvs[0];
     const { revision } = reply;
     const key = found?.key;

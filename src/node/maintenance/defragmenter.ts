@@ -20,7 +20,7 @@ import {
 import { type DefragmentResult, ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import { unlessAborted } from '../../base/abort.ts';
 import { formatByteSize } from '../../base/byte-size.ts';
-import type { Clock } from '../../base/clock.ts';
+import { type Clock, sleep } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { DiskSpace } from '../disk/disk-space.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
@@ -172,8 +172,7 @@ export class Defragmenter {
     while (store.compactedPhysically() < revision && !store.isSweepHeld()) {
       store.hurryCompaction();
       schedulePump();
-      const slept = new Promise<void>((resolve) => void clock.after(COMPACTION_POLL_MS, resolve));
-      await unlessAborted(signal, slept);
+      await unlessAborted(signal, sleep(clock, COMPACTION_POLL_MS));
       this.#checkOpen();
     }
   }

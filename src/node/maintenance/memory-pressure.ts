@@ -13,7 +13,7 @@ import {
   MEMORY_CHECK_MS,
   MEMORY_SPARE_BYTES,
 } from '../../../include/memory.ts';
-import type { Clock } from '../../base/clock.ts';
+import { type Clock, sleep } from '../../base/clock.ts';
 
 /** Milliseconds between two warnings. */
 const WARNING_MS = 600_000;
@@ -87,7 +87,7 @@ export class MemoryPressure {
     // A snapshot lasts as long as its client wants, and must not hold up the others for ever.
     const dueMs = clock.nowMs() + LARGE_TASK_WAIT_MS_MAX;
     while (this.#runningCount > 0 && this.isHigh && clock.nowMs() < dueMs) {
-      await new Promise<void>((resolve) => void clock.after(MEMORY_CHECK_MS, resolve));
+      await sleep(clock, MEMORY_CHECK_MS);
     }
     this.#runningCount += 1;
     try {

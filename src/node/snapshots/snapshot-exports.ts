@@ -19,7 +19,7 @@ import {
   type SnapshotTotals,
   supports,
 } from '../../../include/rpc.ts';
-import type { Clock } from '../../base/clock.ts';
+import { type Clock, sleep } from '../../base/clock.ts';
 import type { Store } from '../../kvstore/store.ts';
 import type { MemoryPressure } from '../maintenance/memory-pressure.ts';
 import type { Throttle } from '../maintenance/throttle.ts';
@@ -150,7 +150,7 @@ export class SnapshotExports {
     while (!sink.isClosed()) {
       reader.throwIfAborted();
       if (sink.queuedBytes() >= SNAPSHOT_QUEUED_BYTES) {
-        await new Promise<void>((resolve) => void clock.after(FULL_PAUSE_MS, resolve));
+        await sleep(clock, FULL_PAUSE_MS);
         continue;
       }
       const startMs = clock.nowMs();
