@@ -8,6 +8,9 @@ import { startStage } from '../../support/workloads/stage.ts';
 
 const options = { ...needsAll({ root: process.getuid() === 0 }), timeout: 600_000 };
 
+/** This election timeout lengthens the request timeout, which a busy machine would reach. */
+const SERVER = [...COMMAND, 'etcd', '--election-timeout=50000'];
+
 t.setTimeout(1_800_000);
 
 for (const memoryMib of [384, 4_096]) {
@@ -16,7 +19,7 @@ for (const memoryMib of [384, 4_096]) {
       `${memoryMib} MiB serve a burst of twice their capacity: ${name}`,
       options,
       async (t) => {
-        await t.resolves(burst(await startStage(t, [...COMMAND, 'etcd'], memoryMib)));
+        await t.resolves(burst(await startStage(t, SERVER, memoryMib)));
       },
     );
   }

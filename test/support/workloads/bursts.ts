@@ -3,13 +3,16 @@
  *
  * The deadline is the time that the member needs for one burst, so that burst is its capacity.
  * It then gets twice as many calls. Time is the member's CPU time, so other load matters little.
+ *
+ * Serving a call must cost much more than receiving it. Otherwise, receiving the calls uses up most
+ * of the deadline, on etcd too, and chance decides the result. A put therefore has a condition.
  */
 
-import { equal } from 'node:assert/strict';
+import { equal, ok } from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { AuthService } from '../../../src/etcd/schema/auth.ts';
-import { KVService } from '../../../src/etcd/schema/kv.ts';
+import { Compare, KVService, PutRequest } from '../../../src/etcd/schema/kv.ts';
 import { WatchCreateRequest, WatchService } from '../../../src/etcd/schema/watch.ts';
 import { PacedClient } from '../conformance/paced-client.ts';
 import { DATA, fill, times } from './table.ts';
@@ -87,6 +90,22 @@ async function addUsers(stage) {
 
 const VALUE = randomBytes(10_000);
 
+/** Holds if every key of DATA has its first version. The member must read each of them. */
+const UNCHANGED = { ...Compare.create(), ...DATA, version: 1 };
+
+function conditionalPut(slot) {
+  const request_put = { ...PutRequest.create(), key: Buffer.from(`${slot}`), value: VALUE };
+  return { compare: [UNCHANGED], success: [{ request_put }] };
+}
+
+async function meetCondition(stage) {
+  await fill(stage, 1_000, 20);
+  const client = new PacedClient(stage.endpoint);
+  const reply = await client.call(KVService.Txn, conditionalPut('first'));
+  client.close();
+  ok(reply.succeeded, 'the condition holds, so the puts take effect');
+}
+
 /** The bursts. Each rejects if a call misses all its deadlines. */
 export const BURSTS = {
   'lists of 6 MB': burst({
@@ -94,10 +113,10 @@ export const BURSTS = {
     prepare: (stage) => fill(stage, 600, 10_000),
     start: (client) => client.start(KVService.Range, DATA),
   }),
-  'puts of 10 kB': burst({
+  'conditional puts of 10 kB': burst({
     capacity: 1_500,
-    start: (client, slot) =>
-      client.start(KVService.Put, { key: Buffer.from(`${slot}`), value: VALUE }),
+    prepare: meetCondition,
+    start: (client, slot) => client.start(KVService.Txn, conditionalPut(slot)),
   }),
   'new watches that catch up on 200 kB': burst({
     capacity: 1_000,
