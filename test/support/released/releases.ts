@@ -11,6 +11,7 @@ export const RELEASES = {
   '0.5': { commit: '3a260de54e8160c6bea49fc583565aa62ede02ff', protocolVersion: 8 },
   '0.6': { commit: '02122b5e256e64d6383784960f9650acd8368dee', protocolVersion: 9 },
   '0.7': { commit: '3e22a06e310c41eb60501f6c10174e514afa24bd', protocolVersion: 10 },
+  '0.8': { commit: 'ce13559da7b233c61693c91932b9803c2688cc42', protocolVersion: 11 },
 } as const;
 
 /** The name of an earlier release. */
