@@ -1,12 +1,13 @@
 /**
  * Configures AWS's S3 client, and gives its errors a remedy. The client repeats requests by AWS's
- * standard retry mode. Every option that selects a server is set here, because the client would
- * otherwise take it from `~/.aws/config` or from the instance metadata service.
+ * standard retry mode, without its shared budget. Every option that selects a server is set here,
+ * because the client would otherwise take it from `~/.aws/config` or the instance metadata service.
  */
 
 import { STATUS_CODES } from 'node:http';
 import { Readable } from 'node:stream';
-import { S3Client, type S3ServiceException } from '@aws-sdk/client-s3';
+import { S3Client, type S3ClientConfig, type S3ServiceException } from '@aws-sdk/client-s3';
+import { StandardRetryStrategy } from '@smithy/core/retry';
 import { NodeHttpHandler } from '@smithy/node-http-handler';
 import { BackupError } from '../../../include/backup.ts';
 import { createSystemClock } from '../../base/clock.ts';
@@ -58,6 +59,23 @@ function rootElementOf({ method, query }: Parameters<Handle>[0]): string | undef
   if ('list-type' in query) return 'ListBucketResult';
   if ('uploads' in query) return 'InitiateMultipartUploadResult';
   return method === 'POST' && 'uploadId' in query ? 'CompleteMultipartUploadResult' : undefined;
+}
+
+type RetryToken = Parameters<StandardRetryStrategy['recordSuccess']>[0];
+
+/**
+ * Gives every request all its attempts. A standard strategy pays for retries from one budget, which
+ * concurrent requests use up in a short outage. So each retry consults a new strategy.
+ */
+function retryOptions(maxAttempts: number): Pick<S3ClientConfig, 'maxAttempts' | 'retryStrategy'> {
+  const standard = (): StandardRetryStrategy => new StandardRetryStrategy(maxAttempts);
+  const retryStrategy: NonNullable<S3ClientConfig['retryStrategy']> = {
+    acquireInitialRetryToken: (scope) => standard().acquireInitialRetryToken(scope),
+    refreshRetryTokenForRetry: (token: RetryToken, error) =>
+      standard().refreshRetryTokenForRetry(token, error),
+    recordSuccess: () => {},
+  };
+  return { maxAttempts, retryStrategy };
 }
 
 /** What the operator can do, by HTTP status and S3 error code. The first match decides. */
@@ -120,7 +138,7 @@ export class S3Session {
     this.#client = new S3Client({
       ...shared,
       ...(endpoint && { endpoint, forcePathStyle: true }),
-      maxAttempts: patience.retryCount + 1,
+      ...retryOptions(patience.retryCount + 1),
       // The client does not cache credentials that have expired, so it sees a rotation at once.
       credentials: async () => ({ ...(await source.read()), expiration: new Date(0) }),
       // Not all S3-compatible servers and proxies support what the defaults of these would send.

@@ -119,3 +119,16 @@ t.test('a download that breaks before its first byte is repeated, but not for ev
   await t.rejects(readAll(target.get('file'), 7, ''), /is a reachable S3 server/);
   t.equal(requests.length, 3);
 });
+
+t.test('each of many concurrent requests gets all its attempts', async (t) => {
+  const names = Array.from({ length: 64 }, (_, count) => `concurrent-${count}`);
+  const attemptCounts = new Map();
+  s3.fault = undefined;
+  await Promise.all(names.map((name) => target.put(name, bodyOf(Buffer.from(name)))));
+  s3.fault = ({ url }, response) => {
+    attemptCounts.set(url, (attemptCounts.get(url) ?? 0) + 1);
+    return attemptCounts.get(url) <= 2 && response.writeHead(503).end();
+  };
+  const read = await Promise.all(names.map((name) => readAll(target.get(name), 100, name)));
+  t.strictSame(read.map(String), names);
+});
