@@ -11,10 +11,6 @@ export * from './error-codes.ts';
 
 const { Safe, Unknown, Never } = Retry;
 
-/** SnapshotFailed's message on a member without data. Its gateway recognizes this exact text. */
-export const NO_DATA_YET =
-  'kvorum: this member has no data yet, and is catching up from a snapshot; use another member';
-
 const UNSUPPORTED = 'kvorum: the previous release does not support';
 
 /** The retry rule and the message of each error. A message matches etcd's if etcd has the error. */

@@ -26,7 +26,9 @@ import type { Methods } from './calls/methods.ts';
 import type { NodeClient } from './calls/node-client.ts';
 import type { Outboxes } from './calls/outbox.ts';
 import { type ConnectionIdentity, connectionIdentityOf } from './calls/principal.ts';
+import type { StartGate } from './calls/start-gate.ts';
 import type { ClientTraffic } from './connections/client-traffic.ts';
+import { holdHttp2 } from './connections/early-http2.ts';
 import type { ListenAddress } from './connections/listen.ts';
 import { isNativeClient, relayClient } from './connections/native-client.ts';
 import { rejectConnection } from './connections/reject-connection.ts';
@@ -75,6 +77,8 @@ export type DispatcherOptions = {
   readonly v2?: HttpServerOptions['v2'];
   /** Whether native clients are relayed to the node. A metrics port must not serve them. */
   readonly servesNative?: boolean;
+  /** Holds gRPC connections until the member has caught up. A metrics port has none. */
+  readonly gate?: StartGate;
   /** Number of threads that split the budget for partial requests. */
   readonly threadCount: number;
 };
@@ -231,7 +235,7 @@ export class ConnectionDispatcher {
       socket.off('data', onData);
       timer.cancel();
       if (!isNative) this.#options.node.notices?.add(socket, isHttp2 ? 'http/2' : 'http/1.1');
-      if (isHttp2) this.#serveHttp2(socket, head, this.#identityOf(socket, user));
+      if (isHttp2) this.#acceptHttp2(socket, head, this.#identityOf(socket, user));
       else if (isNative) this.#serveNative(socket, head, user);
       else if (this.#fastHttp1?.wants(head) === true) this.#fastHttp1.accept(socket, head);
       else this.#http1.accept(socket, head);
@@ -252,6 +256,12 @@ export class ConnectionDispatcher {
     this.#relayed.add(stream);
     stream.once('close', () => this.#relayed.delete(stream));
     relayClient(socket, head, stream);
+  }
+
+  #acceptHttp2(socket: Socket, head: Buffer, identity: ConnectionIdentity): void {
+    const { gate } = this.#options;
+    if (gate === undefined || gate.isOpen) return this.#serveHttp2(socket, head, identity);
+    holdHttp2(gate, socket, head, (bytes) => this.#serveHttp2(socket, bytes, identity));
   }
 
   #serveHttp2(socket: Socket, head: Buffer, identity: ConnectionIdentity): void {

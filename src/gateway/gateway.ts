@@ -19,9 +19,10 @@ import { REJECTIONS_LOG_MS } from '../rpc/connections/rejection-log.ts';
 import { unixPath } from '../rpc/connections/unix-path.ts';
 import { CallMeters } from './calls/call-meters.ts';
 import { LeaderMonitor } from './calls/leader-monitor.ts';
-import { Methods } from './calls/methods.ts';
+import { type Admission, Methods } from './calls/methods.ts';
 import { NodeClient, type NodeClientOptions } from './calls/node-client.ts';
 import { Outboxes } from './calls/outbox.ts';
+import { StartGate } from './calls/start-gate.ts';
 import { ConnectionDispatcher } from './connection-dispatcher.ts';
 import { ClientTraffic } from './connections/client-traffic.ts';
 import { type ListenAddress, listen } from './connections/listen.ts';
@@ -88,12 +89,13 @@ export async function startGateway(options: GatewayOptions): Promise<Gateway> {
   const traffic = new ClientTraffic(counts, options.connectionsMax);
   const outboxes = createOutboxes(node, traffic, place, log);
   const shed = (): boolean => outboxes.shed() || node.scheduler.shed();
-  const methods = new Methods(leaderMonitor, meters, tracer?.traceCall, shed);
+  const gate = new StartGate();
+  const methods = new Methods(admissionOf(gate, leaderMonitor), meters, tracer?.traceCall, shed);
   const passwords = new Passwords();
   const hash: HashPassword = (password) => passwords.hash(password, options.bcryptCost);
   const streams: WatchStreams = new Set();
   const { release = etcdRelease(ETCD_VERSION)! } = options;
-  addServices(methods, node, release, hash, streams, options);
+  addServices(methods, node, gate, release, hash, streams, options);
   const v2 = options.hasV2 === true ? new V2Api(node, hash, siblings).serve : undefined;
   const healthCounts = new HealthCounts(options.clock);
   const drain = siblings.share('drain', (): void => dispatcher.drain());
@@ -110,6 +112,7 @@ export async function startGateway(options: GatewayOptions): Promise<Gateway> {
     access,
     v2,
     servesNative: true,
+    gate,
   });
   const metricsDispatcher = new ConnectionDispatcher({
     ...common,
@@ -136,6 +139,7 @@ export async function startGateway(options: GatewayOptions): Promise<Gateway> {
     await stop();
     throw error;
   });
+  gate.openAfter(node);
   for (const server of servers) logAcceptErrors(server, log);
   const logStart = place.number === 0 ? log.info : log.debug; // avoids one line per thread
   for (const [slot, { host, isShared = false }] of options.listens.entries()) {
@@ -144,6 +148,17 @@ export async function startGateway(options: GatewayOptions): Promise<Gateway> {
     logStart('gateway started', { ...where, ...(isShared && { threads: place.count }) });
   }
   return { ports, stop };
+}
+
+/** A call with credentials waits at the gate first. */
+function admissionOf(gate: StartGate, monitor: LeaderMonitor): Admission {
+  return {
+    admit: (call, proceed) => {
+      if (gate.isOpen || call.principal === undefined) monitor.admit(call, proceed);
+      else gate.admit(call, () => monitor.admit(call, proceed));
+    },
+    follow: (call) => monitor.follow(call),
+  };
 }
 
 function createOutboxes(
@@ -170,17 +185,18 @@ function createOutboxes(
 function addServices(
   methods: Methods,
   node: NodeClient,
+  gate: StartGate,
   release: EtcdRelease,
   hash: HashPassword,
   streams: WatchStreams,
   { clock, log }: GatewayOptions,
 ): void {
   addKv(methods, node);
-  addWatch(methods, node, streams);
+  addWatch(methods, node, gate, streams);
   addLease(methods, node);
   addCluster(methods, node);
   addMaintenance(methods, node, release, log);
-  addAuth(methods, node, hash);
+  addAuth(methods, node, gate, hash);
   addLock(methods, node);
   addElection(methods, node);
   addHealth(methods, node, clock);

@@ -347,7 +347,7 @@ export class Network {
     // The peers may lag behind the configuration within an event-loop iteration.
     const route =
       this.#peers.get(id)?.route ??
-      new PeerRoute(this.#addressesOf(this.#member!.leaderRecord(id)!));
+      new PeerRoute(this.#addressesOf(this.#member!.cluster.membership.record(id)!));
     const options = {
       ...route.current,
       hello: { version, role: ConnectionRole.Member, clusterId, nodeId, targetId: id },

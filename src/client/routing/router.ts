@@ -8,19 +8,11 @@
  * retried. Reads and writes with a sequence number are safe to repeat whatever their outcome.
  */
 
-import {
-  ErrorCode,
-  FrameType,
-  KvorumError,
-  NO_DATA_YET,
-  type Redirect,
-  type Reply,
-  Retry,
-} from '../../../include/rpc.ts';
+import { ErrorCode, KvorumError, type Redirect, type Reply, Retry } from '../../../include/rpc.ts';
 import { jitteredBackoffMs, RECONNECT } from '../../base/backoff.ts';
 import type { Clock } from '../../base/clock.ts';
 import { FlushQueue } from '../../rpc/frames/flush-queue.ts';
-import { isOnlyFor, isRepeatable, mayRetry, replyTypeOf } from './call.ts';
+import { isOnlyFor, isRepeatable, mayRetry } from './call.ts';
 import { lostError, rejectedError } from './call-errors.ts';
 import type { Credentials } from './credentials.ts';
 import { Dispatcher } from './dispatcher.ts';
@@ -148,13 +140,8 @@ export class Router implements LinkOwner {
     if (dispatcher.sessions.retryInNewSession(call, error)) return;
     if (retryAfterLogin(dispatcher, link, call, error)) return;
     // A gateway has no other node. As in etcd, its reads wait for a snapshot however long it takes.
-    // But a new etcd member accepts no clients, so reject a Range, which they retry elsewhere.
     const awaitsSnapshot = error.code === ErrorCode.SnapshotFailed && this.options.awaitsReads;
-    const isPassedOn =
-      awaitsSnapshot &&
-      error.message === NO_DATA_YET &&
-      replyTypeOf(call.request) === FrameType.Range;
-    const isFinal = isPassedOn || isOnlyFor(call, link) || this.#nodes.isFinal(error.code);
+    const isFinal = isOnlyFor(call, link) || this.#nodes.isFinal(error.code);
     if (isFinal || !mayRetry(call, error)) return dispatcher.fail(call, rejectedError(call, error));
     if (error.retry === Retry.Unknown) call.isOutcomeUnknown = true;
     link.recordFailure(error.message, this.clock.nowMs());

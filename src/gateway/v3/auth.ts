@@ -35,6 +35,7 @@ import { type Call, RpcError } from '../calls/call.ts';
 import type { Methods } from '../calls/methods.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import { type Caller, GATEWAY_CALLER } from '../calls/principal.ts';
+import type { StartGate } from '../calls/start-gate.ts';
 import { checkRoot } from './check-root.ts';
 
 /**
@@ -75,8 +76,13 @@ export type HashPassword = (password: string) => Promise<string>;
  *
  * @param hash hashes a password off the event loop
  */
-export function addAuth(methods: Methods, node: NodeClient, hash: HashPassword): void {
-  addStatus(methods, node);
+export function addAuth(
+  methods: Methods,
+  node: NodeClient,
+  gate: StartGate,
+  hash: HashPassword,
+): void {
+  addStatus(methods, node, gate);
   addUsers(methods, node, hash);
   addRoles(methods, node);
 }
@@ -111,7 +117,7 @@ export async function queryAuth(
   return node.requestLocal({ type: FrameType.AuthQuery, body }, node.timeoutMs, caller);
 }
 
-function addStatus(methods: Methods, node: NodeClient): void {
+function addStatus(methods: Methods, node: NodeClient, gate: StartGate): void {
   change(methods, node, AuthService.AuthEnable, () => ({
     action: AuthAction.Enable,
     secret: randomBytes(CLUSTER_SECRET_BYTES),
@@ -123,7 +129,10 @@ function addStatus(methods: Methods, node: NodeClient): void {
     const { isEnabled: enabled, revision: authRevision } = status;
     return { header: node.header(reply), enabled, authRevision };
   });
-  methods.unaryAsync(AuthService.Authenticate, (request, call) => logIn(node, request, call));
+  methods.unaryAsync(AuthService.Authenticate, async (request, call) => {
+    await new Promise<void>((resolve) => gate.admit(call, resolve));
+    return logIn(node, request, call);
+  });
 }
 
 async function logIn(

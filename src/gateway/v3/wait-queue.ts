@@ -21,14 +21,11 @@ import {
   type TxnOp,
 } from '../../../include/kvstore.ts';
 import {
-  ErrorCode,
   FrameType,
   type RangeReply,
   type ReplyHeader,
   type TxnReply,
 } from '../../../include/rpc.ts';
-import { sleep } from '../../base/clock.ts';
-import { ignoreCode } from '../../base/errors.ts';
 import { IterableWatch } from '../../client/operations/watcher.ts';
 import {
   deleteRequest,
@@ -44,9 +41,6 @@ import type { Caller } from '../calls/principal.ts';
 
 /** TTL of the lease granted to a contender that has none. It is never renewed. */
 const LEASE_SECONDS = 60;
-
-/** Milliseconds between an election's reads while the node receives its first snapshot. */
-const SNAPSHOT_POLL_MS = 250;
 
 const NO_BYTES: Buffer = Buffer.alloc(0);
 
@@ -172,22 +166,14 @@ function firstPairOf({ results: [first] }: TxnReply): KeyValue | undefined {
   return first?.kind === OpKind.Range ? first.result.kvs[0] : undefined;
 }
 
-/**
- * Reads the oldest key-value pair under a prefix. Repeats the read while a member without data
- * rejects it, because no client reopens an Observe.
- */
+/** Reads the oldest key-value pair under a prefix. */
 export async function readOldest(
   { node }: Contender,
   prefix: Buffer,
   caller: Caller,
 ): Promise<RangeReply> {
   const body = firstByCreation(prefix, { sortOrder: SortOrder.Ascend });
-  for (;;) {
-    const read = node.request({ type: FrameType.Range, body }, caller);
-    const reply = await read.catch(ignoreCode(ErrorCode.SnapshotFailed));
-    if (reply !== undefined) return reply;
-    await sleep(node.clock, SNAPSHOT_POLL_MS);
-  }
+  return node.request({ type: FrameType.Range, body }, caller);
 }
 
 /** Runs a transaction conditional on a key's create revision. 0 means that the key is absent. */

@@ -18,6 +18,7 @@ import {
 import { type Call, failCall, type Receiver } from '../calls/call.ts';
 import type { Methods } from '../calls/methods.ts';
 import type { NodeClient } from '../calls/node-client.ts';
+import type { StartGate } from '../calls/start-gate.ts';
 import { findTokenUser } from '../calls/token-user.ts';
 import { Backlog, ServedWatch, type WatchOwner } from './served-watch.ts';
 import { cachedEncoding, encodeEvents, eventsOf } from './watch-events.ts';
@@ -42,8 +43,13 @@ export type WatchStreams = Set<{
 }>;
 
 /** Registers the Watch service. @param streams kept up to date with the open streams */
-export function addWatch(methods: Methods, node: NodeClient, streams: WatchStreams): void {
-  methods.stream(WatchService.Watch, (call) => new WatchCall(node, call, streams));
+export function addWatch(
+  methods: Methods,
+  node: NodeClient,
+  gate: StartGate,
+  streams: WatchStreams,
+): void {
+  methods.stream(WatchService.Watch, (call) => new WatchCall(node, gate, call, streams));
 }
 
 /** The status for a client that queues too many requests behind a pending watch creation. */
@@ -60,6 +66,7 @@ class WatchCall implements Receiver<WatchRequest>, WatchOwner {
   tokenUser: Identity | undefined = undefined;
   #isResolvingToken = false;
   readonly #node: NodeClient;
+  readonly #gate: StartGate;
   readonly #call: Call<WatchResponse>;
   readonly #streams: WatchStreams;
   readonly #watches: Map<bigint, ServedWatch> = new Map();
@@ -76,13 +83,15 @@ class WatchCall implements Receiver<WatchRequest>, WatchOwner {
   /** Whether watches were paused because the client is not reading. */
   #isBehind = false;
 
-  constructor(node: NodeClient, call: Call<WatchResponse>, streams: WatchStreams) {
+  constructor(node: NodeClient, gate: StartGate, call: Call<WatchResponse>, streams: WatchStreams) {
     this.#node = node;
+    this.#gate = gate;
     this.#call = call;
     this.#streams = streams;
     streams.add(this);
     call.onEnded = () => this.#close();
     call.onDrain = () => this.#onDrain();
+    gate.admit(call, () => this.#proceedWaiting());
   }
 
   watchedKeys(): readonly Buffer[] {
@@ -188,6 +197,7 @@ class WatchCall implements Receiver<WatchRequest>, WatchOwner {
 
   #mayProceed(request: WatchRequest): boolean {
     const { create_request: created } = request;
+    if (!this.#gate.isOpen) return false;
     if (this.#creatingCount === 0) return true;
     return created !== undefined && this.#validateCreate(created) === undefined;
   }
@@ -201,9 +211,13 @@ class WatchCall implements Receiver<WatchRequest>, WatchOwner {
     }
   }
 
-  /** Processes the requests that were queued behind a creation that has now completed. */
   #onCreationSettled(): void {
     this.#creatingCount -= 1;
+    this.#proceedWaiting();
+  }
+
+  /** Processes the requests that were queued at the start gate or behind a creation. */
+  #proceedWaiting(): void {
     for (;;) {
       const next = this.#waiting.peek();
       if (next === undefined || !this.#mayProceed(next)) return;

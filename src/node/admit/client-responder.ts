@@ -173,9 +173,8 @@ export class ClientResponder implements Responder {
       const forwarder = this.forwarderTo(to.leaderId);
       if (forwarder === undefined) return this.redirect(id, to);
       this.audit?.redirected(id);
-      // A member without data knows no users. Only a v3 gateway leaves credentials to the leader.
-      const needsUsers = !this.isGateway || isV2Write(request);
-      if (needsUsers && this.#member.store.applied().index === 0)
+      // A member without data knows no users, so it cannot name the principal.
+      if (this.#member.store.applied().index === 0)
         return this.#writeError(id, ErrorCode.NoLeader, undefined);
       const origin = from ?? this.accounting.callerOf(id)?.connection.address ?? '';
       const wrapped: AsRequest = {
@@ -292,10 +291,6 @@ export class ClientResponder implements Responder {
     announceCommit(raft, this.#peerId);
     this.#member.schedulePump();
   }
-}
-
-function isV2Write(request: AsRequest['request']): boolean {
-  return (request.type === FrameType.Once ? request.command : request).type === FrameType.V2Write;
 }
 
 /** Leaves out the fields and alarms that a client of an older release would reject as malformed. */

@@ -4,8 +4,7 @@
  *
  * The response to a write is held until this member has applied the commit index that the leader
  * sent with it. A member therefore serves every write that it has acknowledged, also to
- * serializable reads and to watches that start at the current revision. While a new member
- * receives its first snapshot, those are held back instead of the response.
+ * serializable reads and to watches that start at the current revision.
  *
  * Limits: WRITES_WAITING_MAX requests and FORWARDED_BYTES_MAX, beyond which the heaviest client
  * gets TooManyRequests. A response that is held for MEMBER_TIMEOUT_MS becomes TimedOut.
@@ -129,9 +128,8 @@ export class Forwarder {
 
   /** A stopped or corrupt member serves no reads, so it need not wait for its store. */
   #hasReached(index: LogIndex): boolean {
-    const { isStopped, isCorrupt, isInstalling, store, snapshotWait } = this.#member;
-    if (isStopped || isCorrupt || (!isInstalling && store.applied().index >= index)) return true;
-    return snapshotWait.holdReadsUntil(index);
+    const { isStopped, isCorrupt, isInstalling, store } = this.#member;
+    return isStopped || isCorrupt || (!isInstalling && store.applied().index >= index);
   }
 
   /** Passes on the held responses that this member has caught up with. Call it after apply. */

@@ -546,14 +546,10 @@ export class Member implements MemberLoop {
 
   readonly #hasCaughtUp = (): boolean => this.cluster.incarnationGuard.hasCaughtUpUnrecorded();
 
-  /** Returns the record of a leader to which requests are redirected or forwarded. */
-  readonly leaderRecord = (id: NodeId): MemberRecord | undefined =>
-    this.cluster.membership.record(id) ?? this.snapshotWait.recordOf(id);
-
   /** Redirects a client to the leader, or rejects the request if there is none. */
   readonly redirect = (responder: Responder, id: number): void => {
     const { id: self, leader } = this.raft;
-    const record = this.leaderRecord;
+    const record = (of: NodeId): MemberRecord | undefined => this.cluster.membership.record(of);
     redirect(responder, id, { self, leader }, { record, transport: this.options.transport });
   };
 }

@@ -19,7 +19,6 @@ import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import type { Transport } from '../peers/transport.ts';
 import type * as core from '../raft/raft.ts';
 import type { Responder } from '../respond/responder.ts';
-import type { SnapshotWait } from '../snapshots/snapshot-wait.ts';
 import type { IncarnationGuardOptions } from '../standing/incarnation-guard.ts';
 import type { StandingOptions } from '../standing/standing.ts';
 import type { Wal } from '../wal/wal.ts';
@@ -89,7 +88,6 @@ export type MemberLoop = {
   readonly metrics: NodeMetrics;
   readonly isStopped: boolean;
   readonly isInstalling: boolean;
-  readonly snapshotWait: Pick<SnapshotWait, 'holdReadsUntil'>;
   readonly isCorrupt: boolean;
   readonly isStoreOpen: () => boolean;
   readonly schedulePump: () => void;

@@ -68,7 +68,7 @@ export class IncomingSnapshots {
         this.#checkLeader(from);
         log.info('receiving a snapshot', { from, index: meta.index, term: meta.term });
         this.#current = stream;
-        this.#member.snapshotWait.begin(from, meta);
+        this.#member.snapshotWait.begin(from);
         ended = metrics.snapshotsReceived.begin(from, clock);
         this.#member.isRepairing = this.#member.isCorrupt;
         const writer = await this.#member.store.importSnapshot();

@@ -3,22 +3,11 @@
  * transfer. During a long one, reads that need a current store are handed back: a native client
  * tries another member, a gateway keeps them waiting, and a health check fails. A forwarded write
  * waits too.
- *
- * A new member of etcd serves no connections yet, so its clients use the others. Here, a member
- * that has no data yet acknowledges forwarded writes at once, and its gateway rejects ranges, which
- * those clients retry elsewhere.
  */
 
-import {
-  type LogIndex,
-  type MemberRecord,
-  NO_NODE,
-  type NodeId,
-  type SnapshotMeta,
-} from '../../../include/node.ts';
-import { ErrorCode, NO_DATA_YET } from '../../../include/rpc.ts';
+import { NO_NODE, type NodeId } from '../../../include/node.ts';
+import { ErrorCode } from '../../../include/rpc.ts';
 import type { Clock } from '../../base/clock.ts';
-import type { StateVersion } from '../../rpc/connections/state-version.ts';
 import type { Responder } from '../respond/responder.ts';
 
 /** Milliseconds after which a transfer counts as long. */
@@ -27,13 +16,8 @@ const SNAPSHOT_WAIT_MS = 1_000;
 const CATCHING_UP = 'kvorum: this member is catching up from a snapshot; use another member';
 
 type WaitingMember = {
-  readonly options: {
-    readonly clock: Pick<Clock, 'nowMs'>;
-    readonly stateVersion: Pick<StateVersion, 'increment'>;
-  };
-  readonly cluster: { readonly standing: { readonly awaitIndex: (index: LogIndex) => void } };
+  readonly options: { readonly clock: Pick<Clock, 'nowMs'> };
   readonly raft: { readonly leader: NodeId };
-  readonly store: { readonly applied: () => { readonly index: LogIndex } };
   readonly isInstalling: boolean;
   readonly isCorrupt: boolean;
 };
@@ -42,7 +26,6 @@ type WaitingMember = {
 export class SnapshotWait {
   readonly #member: WaitingMember;
   #sender: NodeId = NO_NODE;
-  #senderRecord: MemberRecord | undefined;
   #beganMs = 0;
 
   constructor(member: WaitingMember) {
@@ -50,8 +33,7 @@ export class SnapshotWait {
   }
 
   /** Records that a transfer begins. */
-  begin(from: NodeId, { configuration }: SnapshotMeta): void {
-    this.#senderRecord = configuration.roster?.members.find(({ id }) => id === from);
+  begin(from: NodeId): void {
     this.#sender = from;
     this.#beganMs = this.#member.options.clock.nowMs();
   }
@@ -70,29 +52,8 @@ export class SnapshotWait {
     return member.options.clock.nowMs() - this.#beganMs >= SNAPSHOT_WAIT_MS;
   }
 
-  /** Returns the record of a long transfer's sender, which a new member knows from nowhere else. */
-  recordOf(id: NodeId): MemberRecord | undefined {
-    return this.#senderRecord?.id === id && this.isLong ? this.#senderRecord : undefined;
-  }
-
-  /**
-   * During a long first transfer, keeps local reads, cached responses and new watches from showing
-   * a state before `index`. Returns whether it did, in which case that write may be acknowledged.
-   */
-  holdReadsUntil(index: LogIndex): boolean {
-    // A member with data would forget the hold at a restart, and serve reads that miss the write.
-    if (this.#hasData || !this.isLong) return false;
-    this.#member.cluster.standing.awaitIndex(index);
-    this.#member.options.stateVersion.increment();
-    return true;
-  }
-
   /** Hands a read back, with a code on which clients of every release fail over. */
   reject(responder: Responder, id: number): void {
-    responder.reject(id, ErrorCode.SnapshotFailed, this.#hasData ? CATCHING_UP : NO_DATA_YET);
-  }
-
-  get #hasData(): boolean {
-    return this.#member.store.applied().index > 0;
+    responder.reject(id, ErrorCode.SnapshotFailed, CATCHING_UP);
   }
 }

@@ -96,7 +96,7 @@ export class Standing {
   #bornId: bigint;
   /** The store does not yet hold the entry that admits this directory. */
   #awaitsAdmission: boolean;
-  /** An index that the store must reach, of a later configuration or a served write; or 0. */
+  /** An index that the store must reach, of a later configuration; or 0. */
   #awaitedIndex: LogIndex = 0;
   /** The commit index at the start, until the store has reached it or has halted; then 0. */
   #replayEndIndex: LogIndex = 0;

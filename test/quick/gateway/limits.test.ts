@@ -28,6 +28,7 @@ import { CallMeters } from '../../../src/gateway/calls/call-meters.ts';
 import { Methods } from '../../../src/gateway/calls/methods.ts';
 import type { NodeClient } from '../../../src/gateway/calls/node-client.ts';
 import { Outbox, Outboxes } from '../../../src/gateway/calls/outbox.ts';
+import { StartGate } from '../../../src/gateway/calls/start-gate.ts';
 import { MessageReader } from '../../../src/gateway/grpc/message-reader.ts';
 import type { Exchange, ExchangeListener } from '../../../src/gateway/http/exchange.ts';
 import { BODY_FACTOR_MAX, JsonCall } from '../../../src/gateway/json/json-call.ts';
@@ -190,7 +191,9 @@ t.test('too many requests queued behind a pending watch end the stream', async (
   const methods = new Methods(ADMIT_ALL, new CallMeters(createSystemClock()));
   const router = { start: () => undefined, cancel: () => {}, nextWatchId: () => 1 };
   const node = { router, limits: LIMITS } as unknown as NodeClient;
-  addWatch(methods, node, new Set());
+  const gate = new StartGate();
+  gate.openAfter({ progress: (_, resolve) => resolve(1) });
+  addWatch(methods, node, gate, new Set());
   let ended: RpcStatus | undefined;
   const call: Partial<Call> = {
     outbox: {} as Call['outbox'],

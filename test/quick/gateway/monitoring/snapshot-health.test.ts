@@ -1,8 +1,6 @@
 /** What etcd's clients and the health checks get from a member that waits for a snapshot. */
 
 import t from 'tap';
-import { GrpcCode } from '../../../../include/gateway.ts';
-import { ErrorCode, NO_DATA_YET } from '../../../../include/rpc.ts';
 import { AuthService } from '../../../../src/etcd/schema/auth.ts';
 import { HealthService } from '../../../../src/etcd/schema/health.ts';
 import { KVService } from '../../../../src/etcd/schema/kv.ts';
@@ -34,7 +32,7 @@ t.test('during a long transfer a member is alive but not ready, and its reads wa
   t.strictSame(await health(), [200, 200, SERVING]);
 });
 
-t.test('a member without data rejects ranges, and keeps other reads waiting', async (t) => {
+t.test('ranges, transactions and elections outlast a long transfer', async (t) => {
   const { port, member } = await startInProcess(t);
   const [grpc, paced] = [GrpcClient, PacedClient].map((Client) => new Client(`127.0.0.1:${port}`));
   t.teardown(() => [grpc.close(), paced.close()]);
@@ -42,15 +40,14 @@ t.test('a member without data rejects ranges, and keeps other reads waiting', as
   await grpc.call(ElectionService.Campaign, { name, value: Buffer.from('first') });
   Object.defineProperty(member.snapshotWait, 'isLong', { value: true, configurable: true });
   let rejectedCount = 0;
+  const reject = member.snapshotWait.reject.bind(member.snapshotWait);
   member.snapshotWait.reject = (responder, id) => {
     rejectedCount += 1;
-    responder.reject(id, ErrorCode.SnapshotFailed, NO_DATA_YET);
+    reject(responder, id);
   };
-  const { cause } = await grpc.call(KVService.Range, { key: name }).catch((error) => error);
-  t.equal(Number(cause.code), GrpcCode.Unavailable, "etcd's clients retry it elsewhere");
-
   const reads = [];
   for (const read of [
+    () => grpc.call(KVService.Range, { key: name }),
     () => paced.start(ElectionService.Observe, { name }).next(),
     () => grpc.call(ElectionService.Leader, { name }),
     () => grpc.call(KVService.Txn, { success: [{ request_range: { key: name } }] }),
@@ -60,7 +57,8 @@ t.test('a member without data rejects ranges, and keeps other reads waiting', as
     await until(() => rejectedCount > before);
   }
   delete member.snapshotWait.isLong;
-  const [observed, leader, txn] = await Promise.all(reads);
+  const [range, observed, leader, txn] = await Promise.all(reads);
+  t.strictSame(range.kvs, []);
   t.strictSame([`${observed.kv?.value}`, `${leader.kv?.value}`], ['first', 'first']);
   t.equal(txn.succeeded, true);
 });

@@ -14,7 +14,7 @@ import { putOf, rangeOf } from '../../../support/kvstore/store-requests.ts';
 import { GrowingCluster } from '../../../support/node/growing-cluster.ts';
 import { ManualClock } from '../../../support/rpc/manual-clock.ts';
 import { CLIENT_HELLO, RawClient } from '../../../support/rpc/raw-client.ts';
-import { inTime, until } from '../../../support/wait.ts';
+import { until } from '../../../support/wait.ts';
 
 t.test('failed transfers back off, until the peer reconnects', async (t) => {
   const clock = new ManualClock();
@@ -39,7 +39,7 @@ t.test('failed transfers back off, until the peer reconnects', async (t) => {
 });
 
 t.test(
-  'during a long transfer requests wait, but a new member serves writes and rejects ranges',
+  'during a long transfer requests wait, and a member without data forwards none',
   async (t) => {
     const cluster = await GrowingCluster.start(t, { electionMs: 60_000, secret: 'gateway' });
     await cluster.add(cluster.client([0]), true);
@@ -63,8 +63,6 @@ t.test(
     await put();
 
     member.receive = () => {};
-    // Like a new member, it learns the leader's address only from the snapshot.
-    member.cluster.membership.record = () => undefined;
     const receiver = new IncomingSnapshots(member).receiver(0);
     await receiver.onBegin(member.store.applied());
     await until(() => member.snapshotWait.isLong);
@@ -79,13 +77,9 @@ t.test(
     const leader = cluster.client([0]);
     await until(async () => (await leader.get('key')).version === 2);
     await t.resolves(get(true));
-    t.strictSame(events, [], 'a member with data holds the response');
+    t.strictSame(events, [], 'the member holds the response');
     const { applied } = member.store;
     member.store.applied = () => ({ ...applied(), index: 0 });
-    await held;
-    const noData = { code: ErrorCode.SnapshotFailed, message: /no data yet.*use another member/ };
-    for (const serializable of [true, false])
-      await t.rejects(inTime(get(serializable), 'the rejection', 30_000), noData);
     const native = new RawClient(cluster.nodes.get(1).openStream());
     t.teardown(() => native.close());
     native.write((writer) => writeHello(writer, CLIENT_HELLO));
@@ -96,14 +90,13 @@ t.test(
     t.equal(native.lastError?.code, ErrorCode.NoLeader, "it cannot know a native client's user");
     member.store.applied = applied;
     const waiting = get(false);
-    await t.rejects(probe(true), rejection, 'a local read would miss that write');
     await t.resolves(cluster.client([1, 0]).get('key'), 'a native client fails over');
 
     await t.rejects(receiver.onEnd({ bytes: 0 }), 'the snapshot is incomplete');
     delete member.receive;
-    delete member.cluster.membership.record;
     await t.resolves(waiting, 'the read has waited');
     await t.resolves(listed, 'other requests have waited');
+    await t.resolves(held);
     await t.resolves(put());
     for (const serializable of [true, false]) await t.resolves(get(serializable));
   },

@@ -1,0 +1,60 @@
+/**
+ * Keeps etcd's clients waiting until a starting member has caught up with its cluster, as etcd does.
+ * A member that is new or has lost its disk has no keys to serve. It knows no users either, so it
+ * would take authentication to be disabled, and drop a caller's credentials.
+ *
+ * A gRPC client waits at its connection (connections/early-http2.ts). A call that arrives
+ * anyway, as through the JSON gateway, waits here if its outcome depends on the users.
+ *
+ * Invariant: the gate opens once, and stays open.
+ */
+
+import { ErrorCode } from '../../../include/rpc.ts';
+import type { Call } from './call.ts';
+import type { NodeClient } from './node-client.ts';
+
+/** The waiting connections and calls of one gateway thread. The limits on those bound them. */
+export class StartGate {
+  readonly #waiting: Set<() => void> = new Set();
+  #isOpen = false;
+
+  get isOpen(): boolean {
+    return this.#isOpen;
+  }
+
+  /** Calls `proceed` when the closed gate opens. Returns a function that ends the wait. */
+  wait(proceed: () => void): () => void {
+    this.#waiting.add(proceed);
+    return () => void this.#waiting.delete(proceed);
+  }
+
+  /** Calls `proceed` once the gate is open, unless the call has ended by then. */
+  admit({ pendingRequests }: Pick<Call, 'pendingRequests'>, proceed: () => void): void {
+    if (this.#isOpen) return proceed();
+    if (pendingRequests.isEnded) return;
+    const cancel = this.wait(() => {
+      pendingRequests.delete(cancel);
+      proceed();
+    });
+    pendingRequests.add(cancel);
+  }
+
+  /**
+   * Opens the gate once the node has caught up. A member that is behind holds this request, and
+   * rejects it with NoLeader after a while. Any other error, such as that of a member with a
+   * conflict, is one that clients should get too.
+   */
+  openAfter(node: Pick<NodeClient, 'progress'>): void {
+    node.progress(
+      true,
+      () => this.#open(),
+      ({ code }) => (code === ErrorCode.NoLeader ? this.openAfter(node) : this.#open()),
+    );
+  }
+
+  #open(): void {
+    this.#isOpen = true;
+    for (const proceed of this.#waiting) proceed();
+    this.#waiting.clear();
+  }
+}
