@@ -6,12 +6,12 @@ const EDIT_DISTANCE_MAX = 2;
 /** One edit is allowed per this many letters of the word. */
 const LETTERS_PER_EDIT = 3;
 
-/** Returns the known word that is closest to `word`, or undefined if none is close enough. */
+/** Returns the known word that is closest to `word` in any case, or undefined if none is close. */
 export function closestMatch(word: string, known: Iterable<string>): string | undefined {
   let fewest = Math.min(EDIT_DISTANCE_MAX, Math.floor(word.length / LETTERS_PER_EDIT));
   let near: string | undefined;
   for (const candidate of known) {
-    const count = editDistance(word, candidate);
+    const count = editDistance(word.toLowerCase(), candidate.toLowerCase());
     if (count > fewest || (near !== undefined && count === fewest)) continue;
     fewest = count;
     near = candidate;

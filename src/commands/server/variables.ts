@@ -23,7 +23,7 @@ export function checkVariables(
   return Object.entries(environment)
     .filter(([name, value = '']) => name.startsWith('KVORUM_') && !isExpected(name, value))
     .map(([name]) => {
-      const near = closestMatch(name.toUpperCase(), SERVER_VARIABLES);
+      const near = closestMatch(name, SERVER_VARIABLES);
       const hint = near === undefined ? '' : ` (did you mean ${near}?)`;
       return `unknown environment variable ${name} is ignored${hint}`;
     });

@@ -16,6 +16,8 @@ const helpOf = (command: string) => `Run 'kvorum ${command} --help' for usage.`;
 const refusals: readonly (readonly [line: string, exitCode: number, ...lines: string[]])[] = [
   ['bogus', 1, 'unknown command "bogus" for "kvorum"', HELP],
   ['gte a', 1, 'unknown command "gte" for "kvorum"', `Did you mean get? ${HELP}`],
+  ['PUT a 10', 1, 'unknown command "PUT" for "kvorum"', `Did you mean put? ${HELP}`],
+  ['get --PREFIX', 1, 'unknown flag: --PREFIX', `Did you mean --prefix? ${helpOf('get')}`],
   ['gte a --limit 3', 1, 'unknown command "gte" for "kvorum"', `Did you mean get? ${HELP}`],
   ['-v sevre', 1, 'unknown command "sevre" for "kvorum"', `Did you mean serve? ${HELP}`],
   ['endpoint bogus', 1, 'unknown command "bogus" for "kvorum endpoint"', helpOf('endpoint')],
