@@ -64,12 +64,15 @@ export function serveHttp(options: HttpServerOptions, exchange: Exchange): void 
   else exchange.listener = new JsonCall(exchange, entry, options);
 }
 
-/** Redirects to the cleaned path, as Go's HTTP server does. */
+/**
+ * Redirects to the cleaned path, as Go's HTTP server does. After a 301, a client would repeat a POST
+ * or a PUT without its body, so those get the 307 that Go sends since 1.26.
+ */
 function redirect(exchange: Exchange, path: string): void {
   const { search } = exchange;
   const location = search === '' ? encodePath(path) : `${encodePath(path)}?${search}`;
   const isShown = exchange.method === 'GET' || exchange.method === 'HEAD';
-  if (!isShown) return respondWith(exchange, 301, { location }, '');
+  if (!isShown) return respondWith(exchange, 307, { location }, '');
   const headers = { location, 'content-type': 'text/html; charset=utf-8' };
   const href = location.replace(/[&<>"']/g, (character) => `&#${character.charCodeAt(0)};`);
   respondWith(exchange, 301, headers, `<a href="${href}">Moved Permanently</a>.\n\n`);

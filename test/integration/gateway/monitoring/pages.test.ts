@@ -159,7 +159,7 @@ t.test('endpoints check the method and redirect unclean paths, as in etcd', asyn
     ['/metrics', 'HEAD', 200, METRICS_TEXT_TYPE],
     ['/nothing', 'HEAD', 404, TEXT_TYPE],
     ['//health', 'GET', 301, 'text/html; charset=utf-8'],
-    ['/v3//kv/./range', 'POST', 301, null],
+    ['/v3//kv/./range', 'POST', 307, null],
   ] as const;
   for (const [path, method, status, type] of table) {
     const answer = await ask(path, method);
@@ -167,6 +167,9 @@ t.test('endpoints check the method and redirect unclean paths, as in etcd', asyn
   }
   const { headers } = await ask('/a//b/?c=d', 'GET');
   t.equal(headers.get('location'), '/a/b/?c=d');
+  const body = JSON.stringify({ key: 'a2V5' });
+  const put = await fetch(`http://127.0.0.1:${port}//v3/kv/put`, { method: 'POST', body });
+  t.equal(put.status, 200, 'a client that follows the redirect keeps its body');
 });
 
 t.test('a full store fails /health unless NOSPACE is excluded', async (t) => {
