@@ -44,6 +44,7 @@ export class ConnectionAudit {
   readonly #pending: Map<number, PendingRequest> = new Map();
   /** The session that the connection opened most recently. */
   #session = 0;
+  #hasLoggedStatus = false;
   /** The user and origin of the previous line, and their cached JSON encoding. */
   #user: string | undefined = '';
   #from = '';
@@ -66,6 +67,11 @@ export class ConnectionAudit {
     if (reply.type === FrameType.SessionOpen) this.#session = reply.body.session;
     if (pending?.request === undefined || level === 'refusals') return;
     if (level === 'writes' && !this.#isChange(pending.request, reply)) return;
+    if (reply.type === FrameType.Status && pending.from === this.#remote) {
+      // Watching commands and mirrors poll the status. A gateway's clients are told apart by `from`.
+      if (this.#hasLoggedStatus) return;
+      this.#hasLoggedStatus = true;
+    }
     this.#add(pending, reply, 'ok');
   }
 

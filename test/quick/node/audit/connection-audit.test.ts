@@ -190,3 +190,19 @@ t.test('each audit level includes the lines of the lower levels', async (t) => {
   t.strictSame(counts('writes'), [1, 1, 0]);
   t.strictSame(counts('reads'), [1, 1, 1]);
 });
+
+t.test("a connection's polls of the status are logged once, and all rejections", async (t) => {
+  const { lines, notes } = keepNotes('reads');
+  const request = { type: FrameType.Status };
+  const reply = { type: FrameType.Status, body: HEADER };
+  for (const from of [undefined, undefined, '10.0.0.7', '10.0.0.7', undefined]) {
+    notes.begin(1, request, ANN, from);
+    notes.responded(1, reply);
+  }
+  notes.begin(1, request, ANN);
+  notes.rejected(1, ErrorCode.InvalidAuthToken);
+  t.strictSame(
+    lines.map(({ from, outcome }) => `${from} ${outcome}`),
+    ['10.0.0.9:5 ok', '10.0.0.7 ok', '10.0.0.7 ok', '10.0.0.9:5 InvalidAuthToken'],
+  );
+});
