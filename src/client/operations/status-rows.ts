@@ -19,7 +19,7 @@ export type StatusRow = {
   readonly leader: number | undefined;
   readonly term: number | undefined;
   readonly applied: number | undefined;
-  /** Entries committed on any node that this node has not applied. */
+  /** Entries committed in this node's history that it has not applied. */
   readonly lag: number | undefined;
   readonly peersOnline: number | undefined;
   readonly peers: number | undefined;
@@ -30,17 +30,28 @@ export type StatusRow = {
   readonly error: string;
 };
 
-/** Returns one status row per node. */
-export function statusRows(nodes: readonly DiscoveredNode[]): StatusRow[] {
-  const commitIndex = Math.max(0, ...nodes.map((node) => node.status?.commitIndex ?? 0));
-  return nodes.map(({ nodeId, endpoint, status, error }) => ({
+/** A node's status and history. A new node has no history yet, and one of release 0.2 reports none. */
+type NodeLog = StatusReply & { readonly history: number | undefined };
+
+/**
+ * Returns one status row per node.
+ *
+ * @param histories the nodes' history numbers, in their order, as far as they are known
+ */
+export function statusRows(
+  nodes: readonly DiscoveredNode[],
+  histories: readonly (number | undefined)[] = [],
+): StatusRow[] {
+  const logs = nodes.map(({ status }, slot) => status && { ...status, history: histories[slot] });
+  const known = logs.filter((log) => log !== undefined);
+  return nodes.map(({ nodeId, endpoint, status, error }, slot) => ({
     id: nodeId,
     address: endpoint,
     role: status === undefined ? 'unreachable' : roleName(status),
     leader: status === undefined || status.leader === NO_NODE ? undefined : status.leader,
     term: status?.term,
     applied: status?.appliedIndex,
-    lag: status === undefined ? undefined : commitIndex - status.appliedIndex,
+    lag: logs[slot] && lagOf(logs[slot], known),
     peersOnline: status?.peers.filter((peer) => peer.isOnline).length,
     peers: status?.peers.length,
     version: status?.version ?? '',
@@ -48,6 +59,20 @@ export function statusRows(nodes: readonly DiscoveredNode[]): StatusRow[] {
     clusterVersion: status?.clusterVersion,
     error,
   }));
+}
+
+/**
+ * The indexes of different histories cannot be compared. If there are several, a history without a
+ * leader has no lag, because it would look current.
+ */
+function lagOf(own: NodeLog, all: readonly NodeLog[]): number | undefined {
+  const related = all.filter(
+    ({ clusterId, history }) =>
+      clusterId === own.clusterId && (!history || !own.history || history === own.history),
+  );
+  const isLed = related.some(({ leader }) => leader !== NO_NODE);
+  if (related.length < all.length && !isLed) return undefined;
+  return Math.max(...related.map(({ commitIndex }) => commitIndex)) - own.appliedIndex;
 }
 
 /** Returns the role to show for a node. */

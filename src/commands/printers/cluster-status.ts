@@ -52,7 +52,10 @@ const PLACED_COLUMNS: Columns<Row> = {
 
 const COPY_NOTICE = 'This cluster is a read-only copy until `kvorum migrate --cutover`.\n';
 
-type Standing = Pick<StandingReply, 'conflict' | 'isRejoining' | 'configuration' | 'commitIndex'>;
+type Standing = Pick<
+  StandingReply,
+  'history' | 'conflict' | 'isRejoining' | 'configuration' | 'commitIndex'
+>;
 
 type Row = StatusRow &
   Placement & {
@@ -85,7 +88,8 @@ export function printClusterStatus(
 ): string | undefined {
   const placed = placedConfiguration(standings);
   const warnings = placed === undefined ? [] : zoneWarnings(voterRecords(placed));
-  const rows = statusRows(nodes).map((row, slot): Row => {
+  const histories = standings.map((standing) => standing?.history);
+  const rows = statusRows(nodes, histories).map((row, slot): Row => {
     const { conflict, isRejoining } = standings[slot] ?? {};
     const { status, sample } = nodes[slot]!;
     const record = placed?.roster?.members.find(({ id }) => id === row.id);

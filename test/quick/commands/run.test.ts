@@ -156,6 +156,24 @@ t.test('status names diagnose once if a node is foreign and another unreachable'
   t.equal(next, undefined);
 });
 
+t.test('status measures lag within one history, and not for a side without a leader', async (t) => {
+  const lagsOf = (...logs) => {
+    const nodes = logs.map(([, appliedIndex, more], nodeId) => {
+      const status = { clusterId: 1n, leader: 0, commitIndex: appliedIndex, peers: [], alarms: [] };
+      return { nodeId, endpoint: 'a:1', error: '', status: { ...status, appliedIndex, ...more } };
+    });
+    const standings = logs.map(([history]) => ({ history, configuration: {} }));
+    let out = '';
+    printClusterStatus((text) => (out += text), 'json', nodes, undefined, standings);
+    return JSON.parse(out).map(({ lag }) => lag);
+  };
+  const alone = { leader: NO_NODE };
+  t.strictSame(lagsOf([5, 20], [5, 18], [6, 900, alone]), [0, 2, undefined]);
+  t.strictSame(lagsOf([5, 20], [5, 18], [6, 900]), [0, 2, 0], 'each side has a leader');
+  t.strictSame(lagsOf([5, 20], [0, 900, { ...alone, clusterId: 2n }]), [0, undefined]);
+  t.strictSame(lagsOf([5, 20, alone], [0, 0, alone]), [0, 20], 'a new member is not foreign');
+});
+
 t.test('--verbose prints each redirect on stderr', async (t) => {
   const follower = await startFakeNode(1, ({ redirect }) => redirect(redirectTo(node)));
   t.teardown(() => follower.close());
