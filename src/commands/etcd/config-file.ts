@@ -54,8 +54,9 @@ const SECTION_FLAG =
 /** Flags that act on the program itself, and are not settings of the file. */
 const COMMAND_LINE_ONLY = ['version', 'config-file', 'check-config'];
 
-/** Accepted but without effect: only a peer's certificate is checked against its address. */
+/** A key that is accepted but has no effect, and the reason. */
 const WITHOUT_EFFECT = 'client-transport-security.skip-client-san-verification';
+const NO_SAN_CHECK = "only a peer's certificate is checked against its address";
 
 /** Maximum nesting depth. etcd's file has four levels; the limit stops a circular YAML alias. */
 const DEPTH_MAX = 8;
@@ -75,8 +76,13 @@ export async function readConfigFile(
   const unknown: UnknownSetting[] = [];
   for (const [written, value] of flatten(map)) {
     const key = written.toLowerCase();
-    if (key === WITHOUT_EFFECT || (SECTIONS.has(key) && isUnset(value))) continue;
+    if (SECTIONS.has(key) && isUnset(value)) continue;
     const where = `${written} in ${path}`;
+    if (key === WITHOUT_EFFECT) {
+      if (/^(?:true|y|yes|on)$/i.test(String(value)))
+        warnings.push(`${where} is ignored: ${NO_SAN_CHECK}`);
+      continue;
+    }
     const name = flagOf(key);
     const flag = COMMAND_LINE_ONLY.includes(name) ? undefined : ETCD_FLAGS.get(name);
     if (flag === undefined) {

@@ -43,10 +43,10 @@ export function readFeatureGates(given: GivenFlags): ReadonlySet<string> {
 
 /** Returns a warning for each gate without effect that differs from its default. */
 export function featureGateWarnings(given: GivenFlags): string[] {
-  return [...readNamedGates(given)].flatMap(([name, isOn]) => {
-    const gate = GATES.get(name);
-    if (gate === undefined || gate.flag !== undefined || isOn === (gate.stage === 'Beta'))
-      return [];
+  const named = readNamedGates(given);
+  return [...GATES].flatMap(([name, { stage, flag }]) => {
+    const isOn = named.get(name) ?? named.get(`All${stage}`);
+    if (flag !== undefined || isOn === undefined || isOn === (stage === 'Beta')) return [];
     return `the feature gate ${name}=${isOn} is ignored: it does not apply to kvorum`;
   });
 }

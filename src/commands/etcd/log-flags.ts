@@ -15,6 +15,9 @@ const FATAL_LEVELS = ['panic', 'fatal', 'dpanic'];
 /** Names for stderr. Under systemd, the journal receives what a service writes there. */
 const STDERR_NAMES = ['', 'default', 'systemd/journal', '/dev/stderr'];
 
+/** The fields of etcd's log rotation JSON that kvorum applies. */
+const ROTATION_FIELDS = ['maxsize', 'maxage', 'maxbackups'];
+
 const BYTES_PER_MB = 1024 * 1024;
 
 /**
@@ -36,6 +39,15 @@ export function readEtcdLog(given: GivenFlags, terminal: Terminal): LogConfig {
   if (format !== 'console') return { level, style: 'json', output };
   const style = logStyleOf(output === 'stdout' ? terminal.output : terminal.errorOutput, terminal);
   return { level, style: style === 'json' ? 'plain' : style, output };
+}
+
+/** Returns a warning for each field of the log rotation that is set but has no effect. */
+export function rotationWarnings(given: GivenFlags): string[] {
+  if (!parseBoolean(optionOf(given, 'enable-log-rotation'))) return [];
+  const reason = `kvorum applies only ${ROTATION_FIELDS.join(', ')}`;
+  return Object.entries(parseRotation(optionOf(given, 'log-rotation-config-json')))
+    .filter(([name, value]) => !ROTATION_FIELDS.includes(name) && Boolean(value))
+    .map(([name]) => `${name} in --log-rotation-config-json is ignored: ${reason}`);
 }
 
 function readLevel(text: string): LogLevel {

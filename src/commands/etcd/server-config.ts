@@ -21,7 +21,7 @@ import {
   otherPeerUrls,
   readInitialFlags,
 } from './initial-cluster.ts';
-import { readEtcdLog } from './log-flags.ts';
+import { readEtcdLog, rotationWarnings } from './log-flags.ts';
 import { dataDirOf, type EtcdOptions, optionOf } from './options.ts';
 import { readEtcdTls } from './tls.ts';
 import { invalidFlagsError, readClientUrls, readListenUrls } from './urls.ts';
@@ -76,6 +76,7 @@ export function readEtcdConfig({ given, warnings }: EtcdOptions, terminal: Termi
     warnings: [
       ...warnings,
       ...featureGateWarnings(given),
+      ...rotationWarnings(given),
       ...tls.warnings,
       ...(skipsFsync ? [UNSAFE_WARNING] : []),
     ],

@@ -115,3 +115,18 @@ t.test('a peer URL matches the initial cluster if both resolve to one address', 
     t.equal(await advertised(url), url);
   }
 });
+
+t.test('a part of a setting that has no effect warns, unless it has its default', async (t) => {
+  const rotating = ['--log-outputs=etcd.log', '--enable-log-rotation'];
+  const warningsOf = async (json) =>
+    (await configOf([...rotating, `--log-rotation-config-json=${json}`])).warnings;
+  t.strictSame(await warningsOf('{"maxsize": 1, "localtime": false, "compress": false}'), []);
+  t.match(await warningsOf('{"maxage": 1, "Compress": true, "localtime": true, "maxfiles": 3}'), {
+    length: 3,
+    0: /^compress in --log-rotation-config-json is ignored: kvorum applies only maxsize/,
+    1: /^localtime in/,
+    2: /^maxfiles in/,
+  });
+  const { warnings } = await configOf(['--feature-gates=AllBeta=false,FastLeaseKeepAlive=true']);
+  t.match(warnings, { length: 1, 0: /gate TxnModeWriteWithSharedBuffer=false is ignored/ });
+});

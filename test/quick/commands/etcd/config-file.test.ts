@@ -32,11 +32,12 @@ const SECURITY_KEYS = [
   ['skip-client-san-verification', 'true', undefined, 'peer-skip-client-san-verification'],
 ] as const;
 
-t.test("every key of etcd's transport security sections sets its flag", async (t) => {
+t.test("every key of etcd's transport security sections sets its flag, or warns", async (t) => {
   for (const [key, value, client, peer] of SECURITY_KEYS) {
     for (const [side, flag] of Object.entries({ client, peer })) {
       const flags = await flagsOf(`${side}-transport-security: {${key}: ${value}}`);
-      t.strictSame(flags, flag === undefined ? {} : { [flag]: value }, `${side}: ${key}`);
+      if (flag !== undefined) t.strictSame(flags, { [flag]: value }, `${side}: ${key}`);
+      else t.match(Object.keys(flags), { length: 1, 0: /san-verification in .* is ignored/ });
     }
   }
 });
