@@ -182,8 +182,8 @@ export type BackupProgress = {
   readonly checkedMs: number;
 };
 
-/** What can fail separately: storing new files, and removing expired ones. */
-export type BackupTask = 'upload' | 'retention';
+/** What can fail separately: storing files, removing expired ones, and finding the latest timeline. */
+export type BackupTask = 'upload' | 'retention' | 'timelines';
 
 /** A backup or a restore failed. The message names the file or the target, and the cause. */
 export class BackupError extends Error {

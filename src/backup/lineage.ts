@@ -121,6 +121,18 @@ export function latestTimelines(heads: readonly TimelineHead[]): TimelineHead[] 
   return heads.filter(({ id }) => latest.includes(id));
 }
 
+/** Returns the timelines of which a restore would have the operator choose one; usually none. */
+export function rivalTimelines(heads: readonly TimelineHead[]): TimelineHead[] {
+  const latest = latestTimelines(heads).filter(isUsable);
+  if (latest.length === 1) return [];
+  return latest.length > 0 ? latest : heads.filter(isUsable);
+}
+
+/** Returns whether a restore considers a timeline: it has a backup, or its head cannot be read. */
+export function isUsable({ head, headProblem }: TimelineHead): boolean {
+  return head.index > 0 || headProblem !== undefined;
+}
+
 /** Returns the timelines after which no related one was written. */
 export function lastWritten(heads: readonly TimelineHead[]): TimelineHead[] {
   return heads.filter((own) => !relativesOf(own, heads).some((other) => follows(other, own)));

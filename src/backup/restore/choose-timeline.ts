@@ -2,7 +2,7 @@
 
 import { BackupError } from '../../../include/backup.ts';
 import { readHeads, readTimeline, type Timeline, type TimelineHead } from '../catalog.ts';
-import { latestTimelines, relativesOf } from '../lineage.ts';
+import { isUsable, latestTimelines, relativesOf } from '../lineage.ts';
 import type { Target } from '../target/target.ts';
 import { formatTime } from './point.ts';
 
@@ -19,7 +19,7 @@ export async function chooseTimeline(
   timeMs: number = Number.POSITIVE_INFINITY,
 ): Promise<Timeline | undefined> {
   const heads = await readHeads(target);
-  const usable = heads.filter(({ head, headProblem }) => head.index > 0 || headProblem);
+  const usable = heads.filter(isUsable);
   if (usable.length === 0) return undefined;
   const only = (found: readonly TimelineHead[]): TimelineHead => {
     if (found.length === 1) return found[0]!;

@@ -3,7 +3,7 @@
  *
  *   collect     reads applied entries from the node into a bounded queue of files
  *   changes     uploads those files in order, keeps the timeline's head current, and checks that
- *               the stored files still exist
+ *               the stored files still exist, and that a restore finds the latest timeline
  *   snapshots   takes one on schedule, after a loss of files, or when the newest does not connect
  *               to the changes or needs another key
  *   retention   removes expired files, also while uploads fail because the target is full
@@ -22,9 +22,10 @@ import {
   type BackupProgress,
 } from '../../../include/backup.ts';
 import { assert } from '../../base/assert.ts';
-import type { Chain } from '../catalog.ts';
+import { type Chain, readHeads } from '../catalog.ts';
 import { writeBornId } from '../format/born-id.ts';
 import { hasKey, keyIdOf } from '../format/links.ts';
+import { rivalTimelines } from '../lineage.ts';
 import { bodyOf } from '../target/target.ts';
 import { ChangeQueue } from './change-queue.ts';
 import { OtherWriter } from './claims.ts';
@@ -37,6 +38,9 @@ const POLL_MS = 100;
 
 /** Milliseconds between listings, which find the loss of any file that a restore needs. */
 const REFRESH_MS = 10 * 60_000;
+
+/** Milliseconds between reads of all heads, which show whether another cluster uses the target. */
+const TIMELINES_CHECK_MS = 30_000;
 
 /** What an uploader needs. */
 export type UploaderOptions = OpenOptions &
@@ -89,6 +93,8 @@ class Uploader {
   /** The start of the last check of the stored files after which the head was saved. */
   #checkedMs = 0;
   #nextCheckMs = Number.NEGATIVE_INFINITY;
+  #nextTimelinesCheckMs = Number.NEGATIVE_INFINITY;
+  #timelinesError = '';
 
   constructor(options: UploaderOptions, opened: OpenedTimeline, retries: Retries) {
     this.#options = options;
@@ -173,6 +179,7 @@ class Uploader {
     const coveredMs = queue.isEmpty ? Math.min(nowMs, queue.doneMs) : nowMs;
     if (isCheckDue || queue.next === undefined) await this.#saveHead();
     if (isCheckDue) {
+      await this.#checkTimelines(nowMs);
       this.#checkedMs = Math.max(this.#checkedMs, coveredMs);
       this.#nextCheckMs = nowMs + Math.min(config.intervalMs, BACKUP_CHECK_MS_MAX);
     }
@@ -203,6 +210,23 @@ class Uploader {
       const what = `files were removed from ${target.url}/${writer.id}`;
       throw new BackupError(`${what}; a new snapshot follows, but find out what removed them`);
     }
+  }
+
+  /** Reports timelines between which a restore cannot choose. Uploads continue regardless. */
+  async #checkTimelines(nowMs: number): Promise<void> {
+    const { target, onError } = this.#options;
+    // A restore considers this timeline only once it has a backup.
+    if (nowMs < this.#nextTimelinesCheckMs || !this.#opened.writer.publishedChain) return;
+    // The uploads report a target that fails, and must not depend on another cluster's files.
+    const heads = await readHeads(target).catch(() => undefined);
+    if (heads === undefined) return;
+    this.#nextTimelinesCheckMs = nowMs + TIMELINES_CHECK_MS;
+    const ids = rivalTimelines(heads).map(({ id }) => id);
+    const what = `an automatic restore would fail: ${target.url} holds backups of several clusters`;
+    const remedy = `move all but one of the timelines ${ids.join(', ')} out of the target`;
+    const error = ids.length === 0 ? '' : `${what}; see \`kvorum backup list\`, and ${remedy}`;
+    if (error !== this.#timelinesError) onError('timelines', error);
+    this.#timelinesError = error;
   }
 
   async #uploadSnapshots(): Promise<void> {

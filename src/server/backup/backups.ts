@@ -66,6 +66,7 @@ export class Backups {
   #progress: BackupProgress | undefined;
   #error = '';
   #retentionError = '';
+  #timelinesError = '';
   #failureCount = 0;
   #restartMs = 0;
   #loggedMs: number | undefined;
@@ -121,8 +122,12 @@ export class Backups {
     if (isLeader) this.#logError();
   }
 
-  /** The thread cannot report a target that hangs, so lateness is judged here. */
   #currentError(): string {
+    return this.#uploadError() || this.#timelinesError;
+  }
+
+  /** The thread cannot report a target that hangs, so lateness is judged here. */
+  #uploadError(): string {
     if (this.#error !== '' || this.#thread === undefined) return this.#error;
     const sinceMs = Math.max(this.#thread.startedMs, this.#progress?.currentMs ?? 0);
     return this.#clock.nowMs() - sinceMs > this.#data.config.intervalMs + LATE_MS ? LATE : '';
@@ -151,6 +156,7 @@ export class Backups {
     this.#progress = undefined;
     this.#error = '';
     this.#retentionError = '';
+    this.#timelinesError = '';
     this.#loggedMs = undefined;
     worker.on('message', (message: FromBackupThread) => {
       if (message.kind === 'call') void serve(worker, source, message);
@@ -174,6 +180,10 @@ export class Backups {
   }
 
   #setError(task: BackupTask, error: string): void {
+    if (task === 'timelines') {
+      this.#timelinesError = error;
+      return;
+    }
     if (task === 'retention') {
       const isNew = error !== '' && this.#retentionError === '';
       if (isNew) this.#log.error('old backups not removed', { reason: error });
@@ -188,7 +198,7 @@ export class Backups {
 
   #stopThread(thread: Thread): Promise<void> {
     const { worker, ended } = thread;
-    const limitMs = STOP_MS_MAX[this.#currentError() === '' ? 'working' : 'failing'];
+    const limitMs = STOP_MS_MAX[this.#uploadError() === '' ? 'working' : 'failing'];
     thread.isStopping = true;
     worker.postMessage({ kind: 'stop' } satisfies ToBackupThread);
     return new Promise((resolve) => {

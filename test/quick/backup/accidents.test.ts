@@ -346,3 +346,34 @@ t.test('a timeline without a parent gets it from a leader that knows it', async 
   await site.wait(forced);
   t.equal(await site.restore(), hash);
 });
+
+t.test(
+  'backups report an error for as long as a restore could not choose a timeline',
+  async (t) => {
+    const { site, cluster, storage, id } = await setUp(t);
+    cluster.kill();
+    const trial = await site.succeed(cluster, id);
+    const trialId = await site.wait(trial);
+    t.notOk(trial.errors.timelines, 'a successor is the latest');
+    trial.kill();
+
+    cluster.start();
+    const { hash } = cluster.put('key');
+    await site.wait(cluster);
+    await t.rejects(site.restore(), /several clusters/);
+    t.match(
+      cluster.errors.timelines,
+      new RegExp(`automatic restore would fail.*${id}, ${trialId}`),
+    );
+    t.equal(await site.restore({}, id), hash, 'uploads continue');
+
+    for (const name of storage.names(trialId)) await site.reader.target.remove(name);
+    await site.pass(35_000);
+    t.equal(cluster.errors.timelines, '');
+    t.equal(await site.restore(), hash);
+
+    await site.found();
+    await site.pass(35_000);
+    t.match(cluster.errors.timelines, /several clusters/, 'a second cluster that begins later');
+  },
+);
