@@ -9,22 +9,42 @@
  * output in docs/operate/ is only a sample. A program must print its `// prints:` comments. All
  * servers stop before a `console stopped` block. Of the `sh` blocks, only `make run` is followed:
  * the others build packages, wait for Ctrl-C, or need systemd or Kubernetes.
+ *
+ * That reader is root in a user namespace. The production checklist is followed again by an ordinary
+ * user, with the servers under an account of their own. This process plays the part of `sudo`.
  */
 
 import { spawnSync } from 'node:child_process';
-import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  chownSync,
+  copyFileSync,
+  mkdirSync,
+  readFileSync,
+  writeFileSync,
+} from 'node:fs';
 import { join, resolve } from 'node:path';
 import t, { type Test } from 'tap';
 import { Child } from '../support/child.ts';
 import { printedBy, toPattern, withClient } from '../support/examples/blocks.ts';
 import { linkPackages } from '../support/examples/project.ts';
-import { SHELL_COMMAND } from '../support/program.ts';
+import { COMMAND, SHELL_COMMAND } from '../support/program.ts';
 import { needsAll, skipFile, skipFileWithout } from '../support/requirements.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { until } from '../support/wait.ts';
 
 const ROOT = resolve(import.meta.dirname, '../..');
 const UNSHARE = ['--map-root-user', '--net'];
+
+/** The UIDs of the reader and of the user `kvorum`. */
+type Accounts = { readonly reader: number; readonly kvorum: number };
+const ALL_ROOT: Accounts = { reader: 0, kvorum: 0 };
+const SEPARATE: Accounts = { reader: 1500, kvorum: 990 };
+
+/** Returns the start of a command line that runs a program under a UID. */
+function runAs(uid: number): string[] {
+  return uid === 0 ? [] : ['setpriv', `--reuid=${uid}`, `--regid=${uid}`, '--clear-groups'];
+}
 
 /** Matches the commands that keep running. */
 const SERVER = /^(kvorum (serve|dev|etcd)|etcd)( |$)/;
@@ -34,7 +54,8 @@ const LAST_MEMBER = /^kvorum (dev|serve --id 2 (?!.*--force-new-cluster))/;
 
 /** The steps that the pages give in prose, each with the command that it precedes. */
 const PROSE_STEPS: readonly (readonly [before: RegExp, step: string])[] = [
-  [/^age-keygen/, 'cp -r nodes.conf certs /etc/kvorum/'],
+  [/^age-keygen/, 'sudo cp -r nodes.conf certs /etc/kvorum/'],
+  [/^age-keygen/, 'sudo chown -R kvorum /etc/kvorum/certs /var/lib/kvorum /var/backups'],
   [
     /^kvorum serve --listen 10\.0\.0\.5/,
     'kvorum cert issue --server node-4 --hosts 10.0.0.5 --dir /etc/kvorum/certs',
@@ -54,7 +75,7 @@ const VARIABLES = {
   ETCDCTL_COMMAND_TIMEOUT: '60s',
 };
 
-skipFileWithout('etcd', 'etcdctl', 'age-keygen', 'curl', 'ip', 'nsenter');
+skipFileWithout('etcd', 'etcdctl', 'age-keygen', 'curl', 'openssl', 'ip', 'nsenter', 'setpriv');
 const hasNamespaces = spawnSync('unshare', [...UNSHARE, 'true']).status === 0;
 skipFile(needsAll({ 'user and network namespaces (unshare)': hasNamespaces }));
 t.setTimeout(1_800_000);
@@ -64,6 +85,7 @@ type Block = { readonly page: string; readonly kind: string; readonly text: stri
 /** A reader's shell, and the servers in the other terminals. */
 class Reader {
   readonly #home: string;
+  readonly #accounts: Accounts;
   readonly #shell: Child;
   /** The running servers, by their data directory. */
   readonly #servers = new Map<string, Child>();
@@ -72,9 +94,11 @@ class Reader {
   /** Whether a cluster has started, and the reader has not yet sent it a request. */
   #isClusterNew = false;
 
-  constructor(home: string) {
+  constructor(home: string, accounts: Accounts) {
     this.#home = home;
-    this.#shell = new Child(['unshare', ...UNSHARE, 'bash', '-o', 'pipefail'], {
+    this.#accounts = accounts;
+    const unshare = ['unshare', ...(accounts === ALL_ROOT ? UNSHARE : ['--net'])];
+    this.#shell = new Child([...unshare, ...runAs(accounts.reader), 'bash', '-o', 'pipefail'], {
       cwd: home,
       inherited: VARIABLES,
       isInteractive: true,
@@ -100,6 +124,7 @@ class Reader {
 
   /** Runs a command in the shell, and returns its stdout and stderr. Throws if it fails. */
   async type(command: string): Promise<string> {
+    if (command.startsWith('sudo ')) return this.#sudo(command.slice('sudo '.length));
     const shell = this.#shell;
     shell.output = '';
     shell.process.stdin?.write(`{ ${this.#here(command)}\n} </dev/null 2>&1; echo "[exit $?]"\n`);
@@ -109,16 +134,34 @@ class Reader {
     return output;
   }
 
+  /** Like `sudo`, runs the words that the shell has expanded, without the shell's variables. */
+  async #sudo(command: string): Promise<string> {
+    const { kvorum } = this.#accounts;
+    const [, asKvorum, words] = /^(-u kvorum )?(.*)$/s.exec(command)!;
+    const numbered = words!.replace(/(?<=(-o|chown -R) )kvorum/, String(kvorum));
+    const script = await this.type(`printf '%q ' ${numbered}`);
+    const child = this.#spawn(asKvorum ? kvorum : 0, script, VARIABLES);
+    const { code } = await child.ended;
+    if (code !== 0) throw new Error(`sudo ${command} exited with ${code}: ${child.allOutput}`);
+    return child.allOutput;
+  }
+
+  /** Starts a script in the shell's network and working directory. */
+  #spawn(uid: number, script: string, variables: NodeJS.ProcessEnv): Child {
+    const user = this.#accounts === ALL_ROOT ? ['--user', '--preserve-credentials'] : [];
+    const enter = ['nsenter', `--target=${this.#shell.pid}`, ...user, '--net', '--wd'];
+    return new Child([...enter, ...runAs(uid), 'bash', '-c', script], {
+      inherited: { ...variables, PATH: `${this.#home}/target:${VARIABLES.PATH}` },
+      timeoutMs: COMMAND_MS_MAX,
+    });
+  }
+
   /** Starts a server, in place of any other on its data directory. */
   async #start(command: string): Promise<void> {
     const dataDir = /--data-dir (\S+)/.exec(command)?.[1] ?? 'data';
     await this.#servers.get(dataDir)?.stop('SIGTERM');
     const script = `set -a\n${this.#settingsFor(command)}\nexec ${command}`;
-    const enter = ['nsenter', `--target=${this.#shell.pid}`, '--user', '--net', '--wd'];
-    const server = new Child([...enter, '--preserve-credentials', 'sh', '-c', this.#here(script)], {
-      inherited: { PATH: `${this.#home}/target:${VARIABLES.PATH}` },
-      timeoutMs: COMMAND_MS_MAX,
-    });
+    const server = this.#spawn(this.#accounts.kvorum, this.#here(script), {});
     this.#servers.set(dataDir, server);
     const nodeCount = command === 'kvorum dev' ? 3 : 1;
     const started = /"gateway started"|ready to serve client requests/;
@@ -161,24 +204,35 @@ class Reader {
   }
 }
 
-/** Creates a built checkout with the library installed, and an etcd that has one key. */
-async function createReader(t: Test): Promise<Reader> {
+/** Creates a built checkout with the library installed. */
+async function createReader(t: Test, accounts: Accounts): Promise<Reader> {
   const home = temporaryDirectory(t);
   for (const name of ['target', 'etc/kvorum', 'var/lib/kvorum', 'var/backups']) {
     mkdirSync(join(home, name), { recursive: true });
   }
   const program = `#!/bin/sh\nexec ${SHELL_COMMAND} "$@"\n`;
-  writeFileSync(join(home, 'target/kvorum'), program, { mode: 0o755 });
+  // Other accounts may not be able to enter the checkout.
+  if (COMMAND.length === 1) copyFileSync(COMMAND[0], join(home, 'target/kvorum'));
+  else writeFileSync(join(home, 'target/kvorum'), program, { mode: 0o755 });
   copyFileSync(join(ROOT, 'nodes.conf'), join(home, 'nodes.conf'));
   await linkPackages(home);
-  const reader = new Reader(home);
+  if (accounts !== ALL_ROOT) {
+    chownSync(home, accounts.reader, accounts.reader);
+    chmodSync(home, 0o755);
+  }
+  const reader = new Reader(home, accounts);
   t.teardown(() => reader.close());
-  await reader.type('ip link set lo up && ip address add 10.0.0.100/24 dev lo');
+  await reader.type('sudo ip link set lo up');
+  await reader.type('sudo ip address add 10.0.0.100/24 dev lo');
+  return reader;
+}
+
+/** Starts an etcd that has one key. */
+async function startEtcd(reader: Reader): Promise<void> {
   const url = 'http://10.0.0.20:2379';
   const urls = `--listen-client-urls ${url} --advertise-client-urls ${url}`;
   await reader.follow(`etcd --data-dir /var/etcd ${urls} --listen-peer-urls http://10.0.0.20:2380`);
   await reader.type(`etcdctl --endpoints ${url} put /app/mode fast`);
-  return reader;
 }
 
 async function followCommands(t: Test, reader: Reader, { page, text }: Block): Promise<void> {
@@ -203,6 +257,13 @@ async function followBlock(t: Test, reader: Reader, block: Block): Promise<void>
 }
 
 const read = (page: string): string => readFileSync(join(ROOT, page), 'utf8');
+
+async function followPage(t: Test, reader: Reader, page: string): Promise<void> {
+  for (const [, kind = '', text = ''] of read(page).matchAll(/^```(.*)\n([\s\S]*?)^```$/gm)) {
+    await followBlock(t, reader, { page, kind, text });
+  }
+}
+
 const linked = (link: RegExp): string[] => read('README.md').match(link) ?? [];
 const pages = linked(/(?<=^\| \[.*\]\()[^)]+/gm);
 
@@ -212,10 +273,15 @@ t.test("the README's table has every page that it links, except for the index", 
 });
 
 t.test('the README and its pages work in sequence, in one directory', async (t) => {
-  const reader = await createReader(t);
-  for (const page of ['README.md', ...pages]) {
-    for (const [, kind = '', text = ''] of read(page).matchAll(/^```(.*)\n([\s\S]*?)^```$/gm)) {
-      await followBlock(t, reader, { page, kind, text });
-    }
-  }
+  const reader = await createReader(t, ALL_ROOT);
+  await startEtcd(reader);
+  for (const page of ['README.md', ...pages]) await followPage(t, reader, page);
+});
+
+const asRoot = needsAll({ root: process.getuid?.() === 0 });
+
+t.test('the production checklist works with separate accounts', asRoot, async (t) => {
+  const reader = await createReader(t, SEPARATE);
+  await reader.type('export PATH=$PWD/target:$PATH');
+  await followPage(t, reader, 'docs/production.md');
 });
