@@ -182,7 +182,7 @@ export type BackupProgress = {
   readonly checkedMs: number;
 };
 
-/** What can fail separately: storing files, removing expired ones, and finding the latest timeline. */
+/** What can fail separately: storing files, removing expired ones, and choosing a timeline. */
 export type BackupTask = 'upload' | 'retention' | 'timelines';
 
 /** A backup or a restore failed. The message names the file or the target, and the cause. */

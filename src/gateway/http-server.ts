@@ -65,8 +65,8 @@ export function serveHttp(options: HttpServerOptions, exchange: Exchange): void 
 }
 
 /**
- * Redirects to the cleaned path, as Go's HTTP server does. After a 301, a client would repeat a POST
- * or a PUT without its body, so those get the 307 that Go sends since 1.26.
+ * Redirects to the cleaned path, as Go's HTTP server does. After a 301, a client would repeat a
+ * POST or a PUT without its body, so those get the 307 that Go sends since 1.26.
  */
 function redirect(exchange: Exchange, path: string): void {
   const { search } = exchange;

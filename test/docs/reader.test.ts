@@ -10,8 +10,8 @@
  * servers stop before a `console stopped` block. Of the `sh` blocks, only `make run` is followed:
  * the others build packages, wait for Ctrl-C, or need systemd or Kubernetes.
  *
- * That reader is root in a user namespace. The production checklist is followed again by an ordinary
- * user, with the servers under an account of their own. This process plays the part of `sudo`.
+ * That reader is root in a user namespace. The production checklist is followed again by an
+ * ordinary user, with the servers under their own account. This process plays the part of `sudo`.
  */
 
 import { spawnSync } from 'node:child_process';

@@ -30,7 +30,7 @@ export type StatusRow = {
   readonly error: string;
 };
 
-/** A node's status and history. A new node has no history yet, and one of release 0.2 reports none. */
+/** A node's status and history. A new node has none yet, and release 0.2 reports none. */
 type NodeLog = StatusReply & { readonly history: number | undefined };
 
 /**

@@ -1,5 +1,5 @@
 /**
- * Keeps etcd's clients waiting until a starting member has caught up with its cluster, as etcd does.
+ * Keeps etcd's clients waiting until a starting member has caught up, as etcd does.
  * A member that is new or has lost its disk has no keys to serve. It knows no users either, so it
  * would take authentication to be disabled, and drop a caller's credentials.
  *

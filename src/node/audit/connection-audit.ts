@@ -68,7 +68,7 @@ export class ConnectionAudit {
     if (pending?.request === undefined || level === 'refusals') return;
     if (level === 'writes' && !this.#isChange(pending.request, reply)) return;
     if (reply.type === FrameType.Status && pending.from === this.#remote) {
-      // Watching commands and mirrors poll the status. A gateway's clients are told apart by `from`.
+      // Watching commands and mirrors poll the status. A gateway's clients have their own `from`.
       if (this.#hasLoggedStatus) return;
       this.#hasLoggedStatus = true;
     }
