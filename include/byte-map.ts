@@ -100,11 +100,10 @@ export type DefragmentControl = {
  * loses at most the writes after the last completed flush.
  */
 export type ByteMap = {
-  /**
-   * Returns a key's value, or undefined if absent. The buffer may be retained but not modified.
-   * @param headBytes the caller needs only this many bytes, so the rest may be left out
-   */
-  readonly get: (table: Table, key: Buffer, headBytes?: number) => Buffer | undefined;
+  /** Returns a key's value, or undefined if absent. The buffer may be retained but not modified. */
+  readonly get: (table: Table, key: Buffer) => Buffer | undefined;
+  /** Like `get`, without a copy. The next read of any map in this thread overwrites the value. */
+  readonly borrow: (table: Table, key: Buffer) => Buffer | undefined;
   /** Stores a pair. Both buffers are borrowed. */
   readonly put: (table: Table, key: Buffer, value: Buffer) => void;
   /** Removes a key if it exists. The buffer is borrowed. */

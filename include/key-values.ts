@@ -125,6 +125,9 @@ export type RangeResult = {
   readonly count: number;
 };
 
+/** Receives the pairs of a range in order, as they are read. A value is borrowed for the call. */
+export type PairSink = { readonly add: (pair: KeyValue) => void };
+
 /** A write of one key (etcd PutRequest). */
 export type PutRequest = {
   readonly key: Buffer;

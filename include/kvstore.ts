@@ -25,6 +25,7 @@ import type {
   DeleteRangeRequest,
   DeleteRangeResult,
   LongRead,
+  PairSink,
   PutRequest,
   PutResult,
   RangeRequest,
@@ -130,12 +131,6 @@ export const FLUSH_BUDGET_BYTES_START = 8 * 1024 * 1024;
  * happens when the store's disk cannot keep up with the log.
  */
 export const UNFLUSHED_BYTES_MAX = 2 * FLUSH_BYTES;
-
-/**
- * Maximum size of the cache of values that range reads returned recently: about 25,000 objects. A
- * quiet server empties it.
- */
-export const RECENT_BYTES_MAX = 32 * 1024 * 1024;
 
 /** Milliseconds after which unflushed writes are flushed, unless more keep arriving. */
 export const FLUSH_MS = 500;
@@ -318,11 +313,13 @@ export type Store = {
    * a LongRead for the caller to continue.
    * @param parts ordered, disjoint subranges; keys outside them are treated as nonexistent (see
    *   Auth.readableParts)
+   * @param sink receives the pairs of a key range, in place of the result's `kvs`
    */
   readonly beginRange: (
     request: RangeRequest,
     bytesMax?: number,
     parts?: readonly KeySpan[],
+    sink?: PairSink,
   ) => RangeResult | ErrorCode | LongRead<RangeResult>;
   /** Like `readTxn`, but returns a LongRead if it needs more than one event-loop iteration. */
   readonly beginReadTxn: (
@@ -479,8 +476,6 @@ export type Store = {
   /** Records that the store has served for a while without crashing (see StoreLocation.confirm). */
   readonly confirm: () => Promise<void>;
   readonly size: () => StoreSize;
-  /** Returns the size of the value cache (RECENT_BYTES_MAX). */
-  readonly cachedBytes: () => number;
   /** As ByteMap.lastCommitMs. */
   readonly lastCommitMs: () => number;
   /** As ByteMap.defragment. Installing a snapshot cancels it. */

@@ -59,6 +59,8 @@ export type MemoryBudget = {
   readonly clientsQueuedBytesMax: number;
   /** Unread responses and events on the client port (UNREAD_BYTES_MAX). */
   readonly unreadBytesMax: number;
+  /** Free buffers that the node keeps for the next list. Its gateways together keep as much. */
+  readonly pooledBytesMax: number;
   /** Partly received requests on the client port (UNFINISHED_BYTES_MAX). */
   readonly unfinishedBytesMax: number;
   /** All watches (WATCHES_BYTES_MAX). */

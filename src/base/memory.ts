@@ -38,6 +38,7 @@ export function memoryBudget(
     gatheredBytesMax: upTo(READS_BUFFERED_BYTES_MAX),
     clientsQueuedBytesMax: upTo(CLIENTS_QUEUED_BYTES_MAX, 2),
     unreadBytesMax: upTo(UNREAD_BYTES_MAX, 2),
+    pooledBytesMax: upTo(UNREAD_BYTES_MAX, 2) / 4,
     unfinishedBytesMax: upTo(UNFINISHED_BYTES_MAX),
     watchesBytesMax: Math.min(WATCHES_BYTES_MAX, hardShare),
     logKeptBytesMax: upTo(LOG_KEPT_BYTES_MAX),

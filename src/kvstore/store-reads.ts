@@ -1,6 +1,13 @@
 /** The store's public read methods. A read that encounters corruption fails with DataLoss. */
 
-import type { KeySpan, LongRead, RangeRequest, RangeResult, Store } from '../../include/kvstore.ts';
+import type {
+  KeySpan,
+  LongRead,
+  PairSink,
+  RangeRequest,
+  RangeResult,
+  Store,
+} from '../../include/kvstore.ts';
 import type { ErrorCode } from '../../include/rpc.ts';
 import { beginLongRead, guardRead } from './halt-on-corruption.ts';
 import { isSingleKey } from './reads/key-range.ts';
@@ -23,8 +30,8 @@ export function createReads(state: () => StoreState) {
     range: (request, bytesMax = NO_LIMIT) => guardRead(() => range(state(), request, bytesMax)),
     readTxn: (request, bytesMax = NO_LIMIT) =>
       guardRead(() => runAll(state(), (pace) => readTxn(pace, request, bytesMax))),
-    beginRange: (request, bytesMax = NO_LIMIT, parts = undefined) =>
-      beginLongRead(() => beginRange(state, request, bytesMax, parts)),
+    beginRange: (request, bytesMax = NO_LIMIT, parts = undefined, sink = undefined) =>
+      beginLongRead(() => beginRange(state, request, bytesMax, parts, sink)),
     beginReadTxn: (request, bytesMax = NO_LIMIT) =>
       beginLongRead(() => beginSteps(state, (pace) => readTxn(pace, request, bytesMax))),
     beginHash: (revision, hasQuotas = false) =>
@@ -53,10 +60,11 @@ function beginRange(
   request: RangeRequest,
   bytesMax: number,
   parts: readonly KeySpan[] | undefined,
+  sink: PairSink | undefined,
 ): RangeResult | ErrorCode | LongRead<RangeResult> {
   const { revision, holds } = state();
   if (isSingleKey(request)) return range(state(), request, bytesMax);
   return beginSteps(state, (pace) =>
-    readRange(pace, request, bytesMax, revision, parts, bytesMax, holds.sorted),
+    readRange(pace, request, bytesMax, revision, parts, bytesMax, holds.sorted, sink),
   );
 }

@@ -37,7 +37,7 @@ import type { TlsNodeSettings } from '../../include/tls.ts';
 import { assert } from '../base/assert.ts';
 import type { Clock } from '../base/clock.ts';
 import { messageOf } from '../base/errors.ts';
-import { hardMemoryBudget } from '../base/memory.ts';
+import { hardMemoryBudget, memoryBudget } from '../base/memory.ts';
 import { counter } from '../base/metrics.ts';
 import type { Random } from '../base/random.ts';
 import type { Store } from '../kvstore/store.ts';
@@ -151,7 +151,7 @@ export class Network {
 
   constructor(options: NetworkOptions) {
     this.#options = options;
-    this.#flushQueue = new FlushQueue(options.clock);
+    this.#flushQueue = new FlushQueue(options.clock, memoryBudget(options.limits).pooledBytesMax);
     this.#locator = new PeerLocator({
       selfId: options.selfId,
       peers: this.#peers,

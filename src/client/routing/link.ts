@@ -48,6 +48,7 @@ import type { Connection } from '../../rpc/connections/connection.ts';
 import { dial, type OpenStream } from '../../rpc/connections/dial.ts';
 import { type ConnectionLimits, clientSideLimits } from '../../rpc/connections/limits.ts';
 import type { FlushQueue } from '../../rpc/frames/flush-queue.ts';
+import type { PagePool } from '../../rpc/frames/page-pool.ts';
 import { type Call, CallState, replyTypeOf } from './call.ts';
 import { beginLogin, type Credentials, endLogin, LOGIN_ID } from './credentials.ts';
 import { type Endpoint, formatEndpoint } from './endpoint.ts';
@@ -144,6 +145,8 @@ export class Link {
   /** When the node last sent HELLO or rejected a request. */
   lastResponseMs = Number.NEGATIVE_INFINITY;
   notices: NoticeChannel | undefined = undefined;
+  /** The buffers in which a gateway receives the large replies of its own node. */
+  pages: PagePool | undefined = undefined;
 
   /** Number of consecutive status responses without a leader. */
   #leaderlessCount = 0;
@@ -329,6 +332,7 @@ export class Link {
 
   #onReady(connection: Connection): void {
     connection.onFrame = this.#onFrame;
+    if (this.pages !== undefined) connection.receiveIn(this.pages);
     connection.onClose = (_connection, reason, error) => this.#onEnd(reason, error);
     this.failedCount = 0;
     this.lastResponseMs = this.#owner.clock.nowMs();

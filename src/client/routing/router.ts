@@ -12,6 +12,7 @@ import { ErrorCode, KvorumError, type Redirect, type Reply, Retry } from '../../
 import { jitteredBackoffMs, RECONNECT } from '../../base/backoff.ts';
 import type { Clock } from '../../base/clock.ts';
 import { FlushQueue } from '../../rpc/frames/flush-queue.ts';
+import type { PagePool } from '../../rpc/frames/page-pool.ts';
 import { isOnlyFor, isRepeatable, mayRetry } from './call.ts';
 import { lostError, rejectedError } from './call-errors.ts';
 import type { Credentials } from './credentials.ts';
@@ -85,6 +86,11 @@ export class Router implements LinkOwner {
   /** Attaches a gateway's notices to the link to its own node. */
   attachNotices(own: Endpoint, notices: NoticeChannel): void {
     this.#nodes.linkTo(own).notices = notices;
+  }
+
+  /** Receives a node's large replies in the buffers of a pool. */
+  attachPages(own: Endpoint, pages: PagePool): void {
+    this.#nodes.linkTo(own).pages = pages;
   }
 
   /** Records a node's failure and fails over from it. */

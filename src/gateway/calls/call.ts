@@ -38,6 +38,8 @@ export type Call<Response = unknown> = {
    * client sees an error if the call ends without all of them. Undefined for a WebSocket.
    */
   readonly respondInParts?: ((sizeBytes: number) => (bytes: Buffer) => void) | undefined;
+  /** Calls back once the transport has let go of all bytes so far. Defined with `sendEncoded`. */
+  readonly afterSent?: (onDone: () => void) => void;
   /** Ends the call after any queued responses. */
   readonly end: (status: RpcStatus) => void;
   /** Called once if the call ends before its service completes it. */

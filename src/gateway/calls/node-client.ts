@@ -26,6 +26,7 @@ import type { ResponseHeader } from '../../etcd/schema/header.ts';
 import { ProtectedKeys } from '../../rpc/codecs/protected-keys.ts';
 import { listBytes } from '../../rpc/codecs/reply-parts.ts';
 import { StateVersion, type StateVersionMemory } from '../../rpc/connections/state-version.ts';
+import { PAGE_BYTES_MIN, PagePool } from '../../rpc/frames/page-pool.ts';
 import { usesPeerTls } from '../../tls/member-tls.ts';
 import { Scheduler, type Send } from '../fairness/scheduler.ts';
 import type { Call } from './call.ts';
@@ -41,6 +42,8 @@ export type NodeClientOptions = MemberClientOptions & {
   readonly clusterId: bigint;
   readonly nodeId: NodeId;
   readonly advertised?: Advertised | undefined;
+  /** The gateway threads, which share the memory. Default: one. */
+  readonly place?: { readonly count: number } | undefined;
   /** Whether etcd's API applies etcd's checks to membership changes. Default: true. */
   readonly checksReconfiguration?: boolean | undefined;
   /** Shared memory in which the node signals state changes. Responses are not cached if omitted. */
@@ -64,6 +67,8 @@ export class NodeClient extends MemberClient {
   /** Undefined without a secret, because the node then regards the gateway as one client. */
   readonly notices: ClientNotices | undefined;
   readonly memory: MemoryBudget;
+  /** The buffers of large replies. */
+  readonly pages: PagePool;
   /** Indicates whether a cached response is still valid; undefined if caching is off. */
   readonly stateVersion: StateVersion | undefined;
   readonly scheduler: Scheduler<Caller>;
@@ -82,6 +87,8 @@ export class NodeClient extends MemberClient {
     this.advertised = options.advertised;
     this.checksReconfiguration = options.checksReconfiguration ?? true;
     this.memory = memoryBudget(this.limits);
+    this.pages = new PagePool(this.memory.pooledBytesMax / (options.place?.count ?? 1));
+    this.router.attachPages(this.endpoint, this.pages);
     this.scheduler = new Scheduler({
       clock: this.clock,
       protectedKeys: new ProtectedKeys(this.limits.protectedPrefixes),
@@ -167,6 +174,11 @@ export class NodeClient extends MemberClient {
       pendingRequests.add(endClaim);
     };
     begin();
+  }
+
+  /** Passes a buffer that a call has just written to its transport, which frees it once it is sent. */
+  releaseAfterSent(call: Call<never>, page: Buffer): void {
+    if (page.length >= PAGE_BYTES_MIN) call.afterSent?.(() => this.pages.release(page));
   }
 
   /** Starts a request. Returns a function that cancels it without calling either callback. */

@@ -149,6 +149,10 @@ export class GrpcCall implements Call, StreamListener {
     };
   }
 
+  afterSent(onDone: () => void): void {
+    this.#stream.afterSent(onDone);
+  }
+
   /** Sends the response headers if needed, and counts a response message. */
   #begin(): void {
     if (!this.#hasHead) {

@@ -189,6 +189,10 @@ export class Http2Connection implements StreamOwner {
     this.#sender.end(stream);
   }
 
+  afterWrite(onDone: () => void): void {
+    this.#sender.afterWrite(onDone);
+  }
+
   sendReset(stream: Http2Stream, code: number): void {
     this.#sender.reset(stream.id, code);
   }

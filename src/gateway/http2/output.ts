@@ -2,12 +2,13 @@
  * Buffers outgoing frames in pooled segments, so that each event-loop iteration costs one socket
  * write. Large payloads are written by reference instead of being copied.
  *
- * Invariant: every flush returns the segments to the pool. The socket gets a copy of any bytes that
- * the kernel has not accepted, so a client that does not read pins only the memory that is counted
- * against it.
+ * Invariant: every flush returns the segments to the pool. The socket gets a copy of any of their
+ * bytes that the kernel has not accepted, so a client that does not read pins only the memory that
+ * is counted against it. A large payload stays in use until `afterWrite` calls back.
  */
 
 import type { Duplex } from 'node:stream';
+import { Ring } from '../../base/ring.ts';
 import { writeAtOnce, writeRest } from '../../rpc/connections/write-socket.ts';
 import type { Segment, SegmentPool } from '../../rpc/frames/segment-pool.ts';
 import { FRAME_HEAD_BYTES } from './frames.ts';
@@ -30,6 +31,13 @@ export class Output {
   #parts: Buffer[] = [];
   #pooledSlots: number[] = [];
   #partBytes = 0;
+  /** The writes that were passed to the socket's queue, and those of them that have completed. */
+  #queuedCount = 0;
+  #writtenCount = 0;
+  /** The callbacks of `afterWrite` that wait for the next flush, and then for a queued write. */
+  readonly #unflushed: (() => void)[] = [];
+  readonly #flushed: Ring<{ readonly writeCount: number; readonly onDone: () => void }> =
+    new Ring();
 
   constructor(socket: Duplex, pool: SegmentPool) {
     this.#socket = socket;
@@ -84,10 +92,29 @@ export class Output {
     this.#position += count;
   }
 
+  /** Calls back once the socket has written all bytes so far. If it fails first, never does. */
+  afterWrite(onDone: () => void): void {
+    this.#unflushed.push(onDone);
+  }
+
   /** Writes all buffered bytes to the socket. */
   flush(): void {
+    if (this.pendingBytes > 0) this.#write();
+    if (this.#unflushed.length === 0) return;
+    for (const onDone of this.#unflushed.splice(0)) {
+      if (this.#writtenCount === this.#queuedCount) onDone();
+      else this.#flushed.push({ writeCount: this.#queuedCount, onDone });
+    }
+  }
+
+  readonly #onWritten = (error: Error | null | undefined): void => {
+    if (error) return;
+    this.#writtenCount += 1;
+    while (this.#flushed.peek()?.writeCount === this.#writtenCount) this.#flushed.shift()!.onDone();
+  };
+
+  #write(): void {
     const count = this.pendingBytes;
-    if (count === 0) return;
     this.#finishPart();
     const parts = this.#parts;
     const taken = writeAtOnce(this.#socket, parts);
@@ -98,7 +125,9 @@ export class Output {
     this.#parts = [];
     this.#pooledSlots = [];
     this.#partBytes = 0;
-    if (taken < count) writeRest(this.#socket, parts, taken);
+    if (taken === count) return;
+    this.#queuedCount += 1;
+    writeRest(this.#socket, parts, taken, this.#onWritten);
   }
 
   #finishPart(): void {

@@ -117,6 +117,12 @@ export class Sender {
     this.#schedule();
   }
 
+  /** Calls back once the socket has written all frames so far. */
+  afterWrite(onDone: () => void): void {
+    this.#output.afterWrite(onDone);
+    this.#schedule();
+  }
+
   /** Removes a stream from the blocked queue. */
   forget(stream: Http2Stream): void {
     this.#blocked.delete(stream);

@@ -32,6 +32,8 @@ export type StreamOwner = {
   readonly sendData: (stream: Http2Stream, bytes: Buffer) => number;
   readonly sendEnd: (stream: Http2Stream) => void;
   readonly sendReset: (stream: Http2Stream, code: number) => void;
+  /** Calls back once the socket has written all that was sent. */
+  readonly afterWrite: (onDone: () => void) => void;
   /** Reports that the stream will send nothing more. */
   readonly onEnded: (stream: Http2Stream) => void;
   readonly outbox: Outbox;
@@ -60,6 +62,8 @@ export class Http2Stream implements Unread {
   #waiting: Ring<Buffer> | undefined = undefined;
   /** Bytes of the first queued buffer that have been sent. */
   #sentBytes = 0;
+  /** The callbacks of `afterSent` that wait for the queue to empty. */
+  #onSent: (() => void)[] | undefined = undefined;
   /** The pending end of the stream: a trailer block, or `true` for no trailers. */
   #end: Buffer | true | undefined = undefined;
 
@@ -107,6 +111,13 @@ export class Http2Stream implements Unread {
     this.#sentBytes += sent;
     this.#addQueued(bytes.length - sent);
     this.outbox.all.retain(bytes);
+  }
+
+  /** Calls back once nothing refers to the bytes written so far, unless the connection fails. */
+  afterSent(onDone: () => void): void {
+    this.#onSent ??= [];
+    this.#onSent.push(onDone);
+    if (this.queuedBytes === 0) this.#onEmpty();
   }
 
   /** Ends the response after all queued bytes, with trailers if given. */
@@ -170,7 +181,13 @@ export class Http2Stream implements Unread {
       waiting?.shift();
       this.outbox.all.release(next);
     }
+    this.#onEmpty();
     return true;
+  }
+
+  #onEmpty(): void {
+    if (this.#onSent === undefined) return;
+    for (const onDone of this.#onSent.splice(0)) this.#owner.afterWrite(onDone);
   }
 
   #addQueued(deltaBytes: number): void {
@@ -190,6 +207,7 @@ export class Http2Stream implements Unread {
     this.#addQueued(-this.queuedBytes);
     while (this.#waiting?.peek() !== undefined) this.outbox.all.release(this.#waiting.shift()!);
     this.#waiting = undefined;
+    this.#onEmpty();
     this.#owner.onEnded(this);
   }
 }

@@ -69,5 +69,6 @@ function sendRange(node: NodeClient, call: Call<RangeResponse>, reply: RangeRepl
   const response = rangeResponse(node.header(reply), reply);
   if (reply.messages === undefined) return call.respond(response);
   call.sendEncoded?.(response, reply.messages);
+  node.releaseAfterSent(call, reply.messages);
   call.end(OK);
 }

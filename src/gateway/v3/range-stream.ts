@@ -44,12 +44,12 @@ export async function streamRange(
     const next = rangeAfter(rest, page, extentOf(page));
     if (next === undefined) {
       const { count } = first;
-      sendPage(call, rangeResponse(node.header(first), { kvs, more, count }), messages);
+      sendPage(node, call, rangeResponse(node.header(first), { kvs, more, count }), messages);
       return call.end(OK);
     }
     // If the client has taken the earlier pages, the node reads the next while this one is sent.
     const isClientBehind = call.queuedBytes > 0 || !outbox.all.hasSpare;
-    sendPage(call, rangeResponse(undefined, { kvs, more: false, count: 0 }), messages);
+    sendPage(node, call, rangeResponse(undefined, { kvs, more: false, count: 0 }), messages);
     if (isClientBehind) await drained(call);
     if (call.isEnded) return;
     rest = { ...next, serializable: true };
@@ -69,6 +69,7 @@ function checkStreamable(range: NodeRangeRequest): void {
 
 /** Sends one response. @param messages the pairs, if the node encoded them as protobuf */
 function sendPage(
+  node: NodeClient,
   call: Call<RangeStreamResponse>,
   response: RangeResponse,
   messages: Buffer | undefined,
@@ -76,4 +77,5 @@ function sendPage(
   if (messages === undefined) return call.send({ range_response: response });
   const head = encodeFieldHead(RangeStreamResponse, 'range_response', response, messages.length);
   call.sendEncoded?.(RangeStreamResponse.create(), head, messages);
+  node.releaseAfterSent(call, messages);
 }

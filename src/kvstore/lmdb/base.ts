@@ -7,7 +7,7 @@
  * sync, so a power failure could leave a meta page that points to unwritten pages.
  *
  * Reads use one read transaction, which only `refresh` renews, so the visible data never changes
- * during a count or a scan. Values are copied out of LMDB's shared buffer.
+ * during a count or a scan. Values are copied out of LMDB's shared buffer, unless borrowed.
  *
  * Every record has a checksum (checksum.ts). A checksum mismatch or an LMDB read error is thrown as
  * StoreCorruption.
@@ -114,10 +114,14 @@ class LmdbBase implements LmdbFileBase {
     this.#pageBytes = readNumber(file.root.getStats(), ['root', 'pageSize']);
   }
 
-  readonly get: MapBase['get'] = (table, key, headBytes) => {
+  readonly get: MapBase['get'] = (table, key) => {
     this.#faults.countLookup();
-    if (headBytes !== undefined) return this.#view.getHead(table, key, headBytes);
     return this.#view.get(table, key);
+  };
+
+  readonly borrow: MapBase['borrow'] = (table, key) => {
+    this.#faults.countLookup();
+    return this.#view.borrow(table, key);
   };
 
   readonly has = (table: Table, key: Buffer): boolean => {
@@ -126,7 +130,7 @@ class LmdbBase implements LmdbFileBase {
   };
 
   readonly cursor = (table: Table, bounds: ScanBounds): PairCursor => {
-    // A list of cached values makes no other lookup, and must still show that the faults are over.
+    // A list of keys makes no other lookup, and must still show that the faults are over.
     this.#faults.countLookup();
     return this.#view.cursor(table, bounds);
   };
@@ -283,10 +287,9 @@ class View implements ByteMapSnapshot {
     return value;
   };
 
-  /** Verifies the whole value, but copies at most its first `headBytes`. */
-  getHead(table: Table, key: Buffer, headBytes: number): Buffer | undefined {
+  borrow(table: Table, key: Buffer): Buffer | undefined {
     const shared = this.#find(table, key);
-    return shared && Buffer.from(this.#checkedValue(table, key, shared).subarray(0, headBytes));
+    return shared && this.#checkedValue(table, key, shared);
   }
 
   readonly has = (table: Table, key: Buffer): boolean => this.#find(table, key) !== undefined;

@@ -122,6 +122,7 @@ function baseOf(pairs: ReadPairs, refuse: () => never): MapBase {
   };
   return {
     get,
+    borrow: get,
     has: (table, key) => get(table, key) !== undefined,
     cursor: (table, bounds) => cursorOf(pairs(table, bounds)),
     countSome: (table, bounds, countMax) => {

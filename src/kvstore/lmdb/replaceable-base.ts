@@ -75,8 +75,8 @@ export class ReplaceableBase implements MapBase {
     this.#file = this.#adopt(trees);
   }
 
-  readonly get: MapBase['get'] = (table, key, headBytes) =>
-    this.#file.base.get(table, key, headBytes);
+  readonly get: MapBase['get'] = (table, key) => this.#file.base.get(table, key);
+  readonly borrow: MapBase['borrow'] = (table, key) => this.#file.base.borrow(table, key);
   readonly has: MapBase['has'] = (table, key) => this.#file.base.has(table, key);
   readonly cursor: MapBase['cursor'] = (table, bounds) => this.#file.base.cursor(table, bounds);
   readonly countSome: MapBase['countSome'] = (table, bounds, countMax) =>

@@ -45,8 +45,8 @@ const COUNTS_PER_ENTRY = 32;
 export function createLayeredMap(base: MapBase): ByteMap {
   const map = new LayeredMap(base);
   return {
-    get: (table, key, headBytes) =>
-      isLong(key) ? getLong(map, table, key) : map.get(table, key, headBytes),
+    get: (table, key) => (isLong(key) ? getLong(map, table, key) : map.get(table, key)),
+    borrow: (table, key) => (isLong(key) ? getLong(map, table, key) : map.get(table, key, true)),
     put: (table, key, value) =>
       isLong(key) ? writeLong(map, table, key, value) : map.write(table, key, value),
     delete: (table, key) =>
@@ -99,7 +99,7 @@ class LayeredMap {
     return this.#active.sizeBytes;
   }
 
-  get(table: Table, key: Buffer, headBytes?: number): Buffer | undefined {
+  get(table: Table, key: Buffer, borrows = false): Buffer | undefined {
     const active = this.#active.tables[table]!;
     if (active.count > 0) {
       const entry = active.find(key);
@@ -110,7 +110,7 @@ class LayeredMap {
       const entry = frozen.find(key);
       if (entry !== NO_ENTRY) return frozen.valueOf(entry);
     }
-    return this.#base.get(table, key, headBytes);
+    return borrows ? this.#base.borrow(table, key) : this.#base.get(table, key);
   }
 
   write(table: Table, key: Buffer, value: Buffer | undefined): void {

@@ -5,14 +5,7 @@
 
 import { type KeyValue, type StoreCorruption, Table } from '../../../include/kvstore.ts';
 import { assert } from '../../base/assert.ts';
-import {
-  createRevisionOf,
-  headKey,
-  headMain,
-  headSub,
-  leaseOf,
-  versionOf,
-} from '../records/key.ts';
+import { createRevisionOf, headKey, headMain, leaseOf, versionOf } from '../records/key.ts';
 import {
   isDeletion,
   jumpKey,
@@ -24,7 +17,6 @@ import {
   toKeyValue,
 } from '../records/revision.ts';
 import type { StoreState } from '../state/store-state.ts';
-import { cacheIdOf } from '../state/value-cache.ts';
 
 /** A key as of some revision. */
 export type Candidate = {
@@ -105,18 +97,23 @@ export function missingRevisionError({ map }: StoreState): StoreCorruption {
   return map.recordCorruption('a revision that another record points to is missing');
 }
 
-/** Returns a candidate's value, and caches it for later range reads. */
+/** Returns a candidate's value, and keeps it in the candidate. */
 export function fetch(state: StoreState, candidate: Candidate): Buffer {
-  if (candidate.value !== undefined) return candidate.value;
-  const { keyRecord, modRevision } = candidate;
-  assert(keyRecord !== undefined, 'a candidate has either its value or its key record');
-  const id = cacheIdOf(modRevision, headSub(keyRecord));
-  candidate.value = id === undefined ? undefined : state.valueCache.value.get(id);
-  if (candidate.value === undefined) {
-    candidate.value = storedValue(newestRevision(state, keyRecord));
-    if (id !== undefined) state.valueCache.value.offer(id, candidate.value);
-  }
+  candidate.value ??= storedValue(newestRevision(state, recordOf(candidate)));
   return candidate.value;
+}
+
+/** Returns a candidate's value, which is valid only until the next read of the map. */
+export function borrow(state: StoreState, candidate: Candidate): Buffer {
+  if (candidate.value !== undefined) return candidate.value;
+  const record = state.map.borrow(Table.Revisions, headKey(recordOf(candidate)));
+  if (record === undefined) throw missingRevisionError(state);
+  return storedValue(record);
+}
+
+function recordOf({ keyRecord }: Candidate): Buffer {
+  assert(keyRecord !== undefined, 'a candidate has either its value or its key record');
+  return keyRecord;
 }
 
 /** Returns the Revisions record of a key's newest revision. */

@@ -1,10 +1,10 @@
 /** Collects the pairs of a range response, in response order. */
 
-import type { KeyValue, RangeRequest } from '../../../include/kvstore.ts';
+import type { KeyValue, PairSink, RangeRequest } from '../../../include/kvstore.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
 import { NO_VALUE } from '../records/revision.ts';
 import type { StoreState } from '../state/store-state.ts';
-import { type Candidate, fetch, toPair } from './candidate.ts';
+import { borrow, type Candidate, fetch, toPair } from './candidate.ts';
 
 /** Bytes charged per pair in a response, in addition to its key and value. */
 export const PAIR_BYTES = 64;
@@ -30,7 +30,9 @@ export function passes(request: RangeRequest, { modRevision, createRevision }: C
 
 /** Collects pairs up to the request's limit and page size. */
 export class PairList {
+  /** Stays empty if there is a sink. */
   readonly kvs: KeyValue[] = [];
+  count = 0;
   /** Whether there is a pair beyond the limit or the page size. */
   hasMore = false;
   /** The error that fails the request; 0 if there is none so far. */
@@ -39,9 +41,11 @@ export class PairList {
   pairBytes = 0;
   readonly #request: RangeRequest;
   readonly #bytesMax: number;
+  readonly #sink: PairSink | undefined;
 
   /** @param bytesMax most bytes to collect; a larger response fails with ReplyTooLarge */
-  constructor(request: RangeRequest, bytesMax: number) {
+  constructor(request: RangeRequest, bytesMax: number, sink?: PairSink) {
+    this.#sink = sink;
     this.#request = request;
     this.#bytesMax = bytesMax;
   }
@@ -49,22 +53,25 @@ export class PairList {
   /** Adds the next candidate that passed the filters. Returns whether more are wanted. */
   add(state: StoreState, candidate: Candidate): boolean {
     const { limit, pageBytes, keysOnly, hold } = this.#request;
-    const { kvs } = this;
-    if (limit > 0 && kvs.length + (hold?.skipCount ?? 0) >= limit) {
+    const sink = this.#sink;
+    if (limit > 0 && this.count + (hold?.skipCount ?? 0) >= limit) {
       this.hasMore = true;
       return false;
     }
-    const kv = toPair(candidate, keysOnly ? NO_VALUE : fetch(state, candidate));
+    const read = sink === undefined ? fetch : borrow;
+    const kv = toPair(candidate, keysOnly ? NO_VALUE : read(state, candidate));
     const pairBytes = this.pairBytes + kv.key.length + kv.value.length;
-    const overheadBytes = hold === undefined ? 0 : kvs.length * PAIR_BYTES;
-    if (pageBytes > 0 && pairBytes + overheadBytes > pageBytes && kvs.length > 0) {
+    const overheadBytes = hold === undefined ? 0 : this.count * PAIR_BYTES;
+    if (pageBytes > 0 && pairBytes + overheadBytes > pageBytes && this.count > 0) {
       this.hasMore = true;
       return false;
     }
-    kvs.push(kv);
+    if (sink === undefined) this.kvs.push(kv);
+    else sink.add(kv);
+    this.count += 1;
     this.pairBytes = pairBytes;
-    const isTooMany = kvs.length > state.limits.responsePairsMax;
-    if (isTooMany || pairBytes + kvs.length * PAIR_BYTES > this.#bytesMax) {
+    const isTooMany = this.count > state.limits.responsePairsMax;
+    if (isTooMany || pairBytes + this.count * PAIR_BYTES > this.#bytesMax) {
       this.errorCode = ErrorCode.ReplyTooLarge;
     }
     return this.errorCode === 0;

@@ -9,6 +9,7 @@
 
 import {
   type KeySpan,
+  type PairSink,
   type RangeRequest,
   type RangeResult,
   type ScanBounds,
@@ -18,10 +19,10 @@ import {
 } from '../../../include/kvstore.ts';
 import { MEMORY_PAIR_BYTES } from '../../../include/memory.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
-import { revisionBytes, storedValue } from '../records/revision.ts';
+import { revisionBytes } from '../records/revision.ts';
 import type { SortedKeys } from '../state/sorted-keys.ts';
 import type { StoreState } from '../state/store-state.ts';
-import { asOf, type Candidate, fetch, isGone, newestRevision } from './candidate.ts';
+import { asOf, type Candidate, fetch, isGone } from './candidate.ts';
 import { countKeys } from './count.ts';
 import { boundsOf, boundsOfSpan, isSingleKey } from './key-range.ts';
 import { isLogicallyDeleted } from './live-keys.ts';
@@ -57,6 +58,7 @@ export function range(
  * @param parts restricts the read to these sorted subranges; undefined for the whole range
  * @param sortBytesMax most bytes of keys and values that a sort may consider
  * @param orders keeps a sort for later pages; omitted in a transaction, whose revision may change
+ * @param sink receives the pairs of a key range, in place of the result's `kvs`
  */
 export function* readRange(
   budget: StepBudget,
@@ -66,13 +68,14 @@ export function* readRange(
   parts?: readonly KeySpan[],
   sortBytesMax: number = bytesMax,
   orders?: SortedKeys,
+  sink?: PairSink,
 ): Steps<RangeResult | ErrorCode> {
   if (isSingleKey(request)) return readKey(budget.state(), request, bytesMax, current);
   const revision = request.revision <= 0 ? current : request.revision;
   const errorCode = admit(budget.state(), request, revision, current);
   if (errorCode !== 0) return errorCode;
   const ranges = parts?.map(boundsOfSpan) ?? [boundsOf(request)];
-  const pairs = new PairList(request, bytesMax);
+  const pairs = new PairList(request, bytesMax, sink);
   let count: number | undefined;
   if (!request.countOnly) {
     const isByKey = request.sortTarget === SortTarget.Key;
@@ -119,13 +122,7 @@ function readKey(
   const candidate = findKey(state, request.key, revision);
   const pairs = new PairList(request, bytesMax);
   const isWanted = candidate !== undefined && !request.countOnly && passes(request, candidate);
-  if (isWanted) {
-    // Bypass the value cache: single-key reads would evict the values of lists.
-    if (candidate.keyRecord !== undefined && !request.keysOnly) {
-      candidate.value = storedValue(newestRevision(state, candidate.keyRecord));
-    }
-    pairs.add(state, candidate);
-  }
+  if (isWanted) pairs.add(state, candidate);
   if (pairs.errorCode !== 0) return pairs.errorCode;
   const count = request.uncounted || candidate === undefined ? 0 : 1;
   return { revision: current, kvs: pairs.kvs, more: false, count };
@@ -229,7 +226,7 @@ function* readSorted(
       ? each
       : findKey(budget.state(), each.key, revision)!,
   );
-  if (orders !== undefined && pairs.hasMore && pairs.kvs.length !== limit) {
+  if (orders !== undefined && pairs.hasMore && pairs.count !== limit) {
     const order = yield* orderOf(budget, sorted, revision);
     orders.add(orderName(request, ranges, revision), order, bytesMax);
   }

@@ -58,7 +58,7 @@ export function* walkKeys(
 
 /**
  * Visits keys within bounds until the step's budget is spent.
- * @returns the remaining bounds; undefined if none remain, or ENOUGH if `take` returned false
+ * @returns the remaining bounds; undefined if none remain, or STOPPED if `take` returned false
  */
 function visitKeys(
   budget: StepBudget,

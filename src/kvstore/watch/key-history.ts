@@ -130,9 +130,9 @@ function findChain(state: StoreState, key: Buffer): Buffer | undefined {
 }
 
 function recordAt(state: StoreState, key: Buffer, headBytes?: number): Buffer {
-  const record = state.map.get(Table.Revisions, key, headBytes);
+  const record = state.map.borrow(Table.Revisions, key);
   if (record === undefined) throw missingRevisionError(state);
-  return record;
+  return Buffer.from(record.subarray(0, headBytes));
 }
 
 function linkAt(state: StoreState, key: Buffer, number: number): Link {

@@ -29,6 +29,7 @@ import { writeCommitted, writeError, writeRedirect } from '../../rpc/codecs/conn
 import { writeReply } from '../../rpc/codecs/reply.ts';
 import type { Connection } from '../../rpc/connections/connection.ts';
 import { isLargeReply, LargeReply } from '../../rpc/connections/large-reply.ts';
+import type { FrameWriter } from '../../rpc/frames/writer.ts';
 import { type AuditTrail, ConnectionAudit } from '../audit/connection-audit.ts';
 import type { Clients } from '../clients/clients.ts';
 import type { MemberLoop } from '../member/options.ts';
@@ -211,6 +212,8 @@ export class ClientResponder implements Responder {
   /** A gateway reads at once, and makes its own clients wait. */
   readonly hasRoom = (sizeBytes: number): boolean =>
     this.isGateway || this.#parts.clients.unread.hasRoom(this.connection, sizeBytes);
+
+  readonly sideWriter = (): FrameWriter => this.connection.sideWriter();
 
   /** Sends a response. Safe to call after the connection has closed. */
   respond(id: number, reply: Reply): void {

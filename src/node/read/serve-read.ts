@@ -36,6 +36,7 @@ import { checkV2Path, filteredParts } from '../../kvstore/auth/check-access.ts';
 import { guardRead } from '../../kvstore/halt-on-corruption.ts';
 import { hasKeyRange, isSingleKey } from '../../kvstore/reads/key-range.ts';
 import type { Store } from '../../kvstore/store.ts';
+import { EncodedPairs } from '../../rpc/codecs/encoded-pairs.ts';
 import { listBytes } from '../../rpc/codecs/reply-parts.ts';
 import type { Lessor } from '../leases/lessor.ts';
 import type { PendingLeaseChanges } from '../leases/pending-lease-changes.ts';
@@ -216,24 +217,29 @@ function readRange(
   const { responder, id } = read;
   /** The spans being read, once the read has begun. All of them must stay readable. */
   let spans: readonly KeySpan[] | undefined;
+  const asMessages = body.asMessages === true;
+  const writer = isSingleKey(body) ? undefined : responder.sideWriter?.();
+  const encoded = writer && new EncodedPairs(writer, asMessages);
   const check = (): ErrorCode | 0 =>
     spans === undefined ? checkRead(store, read) : checkSpans(store, responder, spans);
   const begin = withReauthorization(store, check, () => {
     const parts = filteredParts(store.auth, responder.principal, body);
     spans = parts ?? [body];
-    return store.beginRange(body, member.memory.responseBytesMax, parts);
+    return store.beginRange(body, member.memory.responseBytesMax, parts, encoded);
   });
-  const onEnd = (result: RangeResult | ErrorCode): void => {
+  const send = (result: RangeResult | ErrorCode): void => {
     if (typeof result === 'number') return rejectRead(member, read, round, result);
     const { clusterId, nodeId, revision, term } = member.header(result.revision);
     const { kvs, more, count } = result;
-    const asMessages = body.asMessages === true;
-    const reply = { clusterId, nodeId, revision, term, kvs, more, count, asMessages };
+    const reply = { clusterId, nodeId, revision, term, kvs, more, count, asMessages, encoded };
     if (!respondIfRoom(member, read, round, { type: FrameType.Range, body: reply })) return;
     member.onResponded(read, round, false);
   };
-  if (isSingleKey(body)) longReads.add(responder, id, begin, onEnd);
-  else longReads.addLong(responder, id, begin, onEnd);
+  if (isSingleKey(body)) return longReads.add(responder, id, begin, send);
+  longReads.addLong(responder, id, begin, (result) => {
+    send(result);
+    encoded?.drop();
+  });
 }
 
 /** Serves a read-only transaction. One with a key range waits while other reads buffer a lot. */

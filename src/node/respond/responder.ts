@@ -8,6 +8,7 @@
 
 import type { Principal } from '../../../include/kvstore.ts';
 import type { ErrorCode, ForwardedPrincipal, Redirect, Reply } from '../../../include/rpc.ts';
+import type { FrameWriter } from '../../rpc/frames/writer.ts';
 import type { Caller } from '../clients/caller.ts';
 
 /** The responder for a request, with the principal that made it. */
@@ -24,6 +25,8 @@ export type Responder = FlowControl & {
   readonly accounting?: { readonly callerOf: (id: number) => Caller | undefined } | undefined;
   /** Returns whether the member has memory for a response of this size. Absent if it always has. */
   readonly hasRoom?: ((sizeBytes: number) => boolean) | undefined;
+  /** Creates a writer for a reply's pairs (EncodedPairs). Absent if replies are not encoded. */
+  readonly sideWriter?: (() => FrameWriter) | undefined;
   /** Sends the response to a successful request. */
   readonly respond: (id: number, reply: Reply) => void;
   /** Sends an error. `code` shows whether the request failed or its outcome is unknown. */
@@ -59,6 +62,7 @@ export function withFixedPrincipal(
     connection: responder.connection,
     accounting: responder.accounting,
     hasRoom: responder.hasRoom,
+    sideWriter: responder.sideWriter,
     isGone: (id) => responder.isGone(id),
     isFull: () => responder.isFull(),
     respond: (id, reply) => responder.respond(id, reply),

@@ -18,6 +18,7 @@ import type {
 import type { RangeReply } from '../../../include/rpc.ts';
 import type { BodyReader } from '../frames/body-reader.ts';
 import type { FrameWriter } from '../frames/writer.ts';
+import type { OutgoingRangeReply } from './encoded-pairs.ts';
 import { putPair, putPairs, readPair, readPairs } from './pair.ts';
 import { putPairMessage } from './pair-message.ts';
 
@@ -203,22 +204,23 @@ export function readPutResult(body: BodyReader, revision: number): PutResult {
 }
 
 /** The result of a range, and the encoding to use for its pairs. */
-type EncodableRange = Pick<RangeReply, 'kvs' | 'more' | 'count' | 'asMessages'>;
+type EncodableRange = Pick<OutgoingRangeReply, 'kvs' | 'more' | 'count' | 'asMessages' | 'encoded'>;
 
 /** Encodes the result of a range. */
 export function putRangeResult(writer: FrameWriter, result: EncodableRange): void {
   putRangeHead(writer, result);
-  const { kvs, asMessages } = result;
+  const { kvs, asMessages, encoded } = result;
+  encoded?.moveTo(writer);
   const put = asMessages === true ? putPairMessage : putPair;
   for (let slot = 0; slot < kvs.length; slot += 1) put(writer, kvs[slot]!);
 }
 
 /** Encodes the fields of a range result that precede its pairs. */
 export function putRangeHead(writer: FrameWriter, result: EncodableRange): void {
-  const { more, count, kvs, asMessages } = result;
+  const { more, count, kvs, asMessages, encoded } = result;
   writer.u8((more ? RESULT_MORE : 0) | (asMessages === true ? RESULT_MESSAGES : 0));
   writer.u64(count);
-  if (asMessages !== true) writer.u32(kvs.length);
+  if (asMessages !== true) writer.u32(encoded?.count ?? kvs.length);
 }
 
 /** Reads the result of a range. @throws KvorumError FrameMalformed */

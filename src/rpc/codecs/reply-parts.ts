@@ -7,6 +7,7 @@ import { type KeyValue, OpKind, type TxnResult, type V2Node } from '../../../inc
 import { FrameType, type Reply } from '../../../include/rpc.ts';
 import { encodeV2EventParts } from '../../base/v2-events.ts';
 import type { FrameWriter } from '../frames/writer.ts';
+import type { OutgoingRangeReply } from './encoded-pairs.ts';
 import { putPutResult, putRangeHead } from './key-value.ts';
 import { LEASE_LIST_END, LEASE_TIMES } from './lease.ts';
 import { putPair } from './pair.ts';
@@ -45,7 +46,11 @@ const PLENTY = 2 ** 30 - 1;
 
 /** Returns the approximate encoded size of the keys and values in a reply. */
 export function listBytes(reply: Reply): number {
-  if (reply.type === FrameType.Range && reply.body.messages) return reply.body.messages.length;
+  if (reply.type === FrameType.Range) {
+    const { messages, encoded }: OutgoingRangeReply = reply.body;
+    if (messages !== undefined) return messages.length;
+    if (encoded !== undefined) return encoded.pairBytes + encoded.count * ITEM_BYTES;
+  }
   const left = { items: PLENTY, bytes: PLENTY };
   exceeds(reply, left);
   return PLENTY - left.bytes + (PLENTY - left.items) * ITEM_BYTES;

@@ -31,10 +31,12 @@ import type { AcceptedConnection } from '../../tls/acceptor.ts';
 import type { PortTls } from '../../tls/member-tls.ts';
 import { decodeError, decodeStamp, writeError, writePong } from '../codecs/connection.ts';
 import type { FlushQueue } from '../frames/flush-queue.ts';
+import type { PagePool } from '../frames/page-pool.ts';
 import { FrameReader } from '../frames/reader.ts';
 import type { Segment } from '../frames/segment-pool.ts';
 import { FrameWriter } from '../frames/writer.ts';
 import type { ConnectionLimits } from './limits.ts';
+import { supplyChunks } from './memory-pair.ts';
 import { readSocket } from './read-socket.ts';
 import { writeAtOnce, writeRest } from './write-socket.ts';
 
@@ -179,6 +181,12 @@ export class Connection {
     this.#limits = limits;
     this.#reader.lengthMax = limits.readLengthMax;
     this.#reader.preallocatedBytes = limits.preallocatedBytes;
+  }
+
+  /** Receives large frames in the pool's buffers. The remote side must be trusted. */
+  receiveIn(pages: PagePool): void {
+    this.#reader.pages = pages;
+    supplyChunks(this.#socket, (bytesMax) => this.#reader.nextChunk(bytesMax));
   }
 
   /** Stops delivering frames until `resume`. */

@@ -108,12 +108,21 @@ export function createMemoryPair(): readonly [Duplex, Duplex] {
   return [openEnd(memory, End.First), openEnd(memory, End.Second)];
 }
 
+/**
+ * Makes an end read into the buffers that `nextChunk` returns, each of at most `bytesMax`. Has no
+ * effect on other streams.
+ */
+export function supplyChunks(stream: Duplex, nextChunk: (bytesMax: number) => Buffer): void {
+  if (stream instanceof MemoryEnd) stream.nextChunk = nextChunk;
+}
+
 function ringDoorbell(words: Int32Array, of: number): void {
   Atomics.add(words, of + DOORBELL, 1);
   Atomics.notify(words, of + DOORBELL);
 }
 
 class MemoryEnd extends Duplex {
+  nextChunk: ((bytesMax: number) => Buffer) | undefined = undefined;
   readonly #words: Int32Array;
   /** The offsets of this end's control words and of the other end's. */
   readonly #own: number;
@@ -142,8 +151,14 @@ class MemoryEnd extends Duplex {
 
   override _read(): void {
     this.#isWanted = true;
-    this.#readRing();
+    // The stream buffers what is pushed from within `_read`, so the consumer would lag behind.
+    if (this.nextChunk === undefined) this.#readRing();
+    else void Promise.resolve().then(this.#readIfWanted);
   }
+
+  readonly #readIfWanted = (): void => {
+    if (this.#isWanted && !this.destroyed) this.#readRing();
+  };
 
   override _write(chunk: Buffer, _encoding: BufferEncoding, callback: Callback): void {
     this.#waiting.push(chunk);
@@ -172,7 +187,7 @@ class MemoryEnd extends Duplex {
   readonly #listen = (): void => {
     if (this.destroyed) return;
     const rung = Atomics.load(this.#words, this.#own + DOORBELL);
-    if (this.#isWanted) this.#readRing();
+    this.#readIfWanted();
     if (this.#onWritten !== undefined) this.#writeRing();
     const waiting = Atomics.waitAsync(this.#words, this.#own + DOORBELL, rung);
     if (waiting.async) void waiting.value.then(this.#listen);
@@ -199,11 +214,13 @@ class MemoryEnd extends Duplex {
       this.push(null);
       return;
     }
-    const bytes = Buffer.allocUnsafe(count);
+    // The consumer chooses the buffer only if it has received all earlier chunks.
+    const chosen = this.readableLength === 0 ? this.nextChunk?.(count) : undefined;
+    const bytes = chosen ?? Buffer.allocUnsafe(count);
     const at = this.#readBytes & (this.#ringBytes - 1);
-    const copied = this.#incoming.copy(bytes, 0, at, at + count);
-    if (copied < count) this.#incoming.copy(bytes, copied, 0, count - copied);
-    this.#readBytes = (this.#readBytes + count) | 0;
+    const copied = this.#incoming.copy(bytes, 0, at);
+    if (copied < bytes.length) this.#incoming.copy(bytes, copied);
+    this.#readBytes = (this.#readBytes + bytes.length) | 0;
     Atomics.store(this.#words, this.#own + READ, this.#readBytes);
     if (this.#otherHasFlag(IS_FULL)) ringDoorbell(this.#words, this.#other);
     this.push(bytes); // Calls `_read` when the consumer wants more.

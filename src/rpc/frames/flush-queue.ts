@@ -12,14 +12,16 @@ export type Flushable = { readonly flush: () => void };
 /** The connections to flush at the end of this event-loop iteration. There is one per thread. */
 export class FlushQueue {
   /** The buffers that the connections of this thread write into. */
-  readonly pool: SegmentPool = new SegmentPool();
+  readonly pool: SegmentPool;
 
   readonly #clock: Pick<Clock, 'soon'>;
   #waiting: Flushable[] = [];
   #spare: Flushable[] = [];
   #scheduled: Timer | undefined;
 
-  constructor(clock: Pick<Clock, 'soon'>) {
+  /** @param pooledBytesMax limits the free large segments */
+  constructor(clock: Pick<Clock, 'soon'>, pooledBytesMax?: number) {
+    this.pool = new SegmentPool(pooledBytesMax);
     this.#clock = clock;
   }
 

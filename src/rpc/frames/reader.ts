@@ -6,7 +6,7 @@
  * the bytes received (to at most twice as many) rather than with the announced length, which is
  * trusted only up to `preallocatedBytes`.
  *
- * Invariants: a delivered buffer is never modified, so a view of it stays valid after the call (but
+ * Invariants: the reader never modifies a delivered buffer, so a view of it stays valid after the call (but
  * pins the chunk, so copy long-lived data). While the reader is stopped, at most the rest of one
  * chunk is buffered.
  */
@@ -14,6 +14,7 @@
 import { FRAME_HEADER_BYTES, FRAME_LENGTH_BYTES } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
 import { frameEnd } from './frame.ts';
+import { PAGE_BYTES_MIN, type PagePool } from './page-pool.ts';
 
 /** Handles one frame, whose body is buffer[bodyStart, bodyEnd). */
 export type FrameHandler = (
@@ -36,6 +37,8 @@ export class FrameReader {
   lengthMax: number;
   /** The most bytes to preallocate for a frame that spans chunks. */
   preallocatedBytes: number = PREALLOCATED_BYTES_MIN;
+  /** Supplies the buffers of frames that span chunks, if every announced length is trusted. */
+  pages: PagePool | undefined = undefined;
 
   readonly #onFrame: FrameHandler;
   /** The start of a frame that spans chunks: the first #carryBytes of #carry. */
@@ -71,6 +74,17 @@ export class FrameReader {
     }
     const start = this.#carryBytes === 0 ? 0 : this.#fillCarry(chunk);
     this.#split(chunk, start);
+  }
+
+  /**
+   * Returns the buffer for the next chunk, of at most `bytesMax`. The rest of a frame goes directly
+   * to its place. Fill the buffer, and pass it to `read` before any other chunk.
+   */
+  nextChunk(bytesMax: number): Buffer {
+    const isInPlace = !this.#isStopped && this.#carry.length === this.#carryTotal;
+    if (isInPlace && this.#carryTotal > 0)
+      return this.#carry.subarray(this.#carryBytes, this.#carryBytes + bytesMax);
+    return Buffer.allocUnsafe(Math.min(bytesMax, PAGE_BYTES_MIN));
   }
 
   /** Stops delivering frames until `resume`. May be called from within the handler. */
@@ -114,7 +128,7 @@ export class FrameReader {
   #startCarry(chunk: Buffer, start: number, total: number): void {
     const bytes = chunk.length - start;
     const most = total === 0 ? FRAME_HEADER_BYTES : total;
-    this.#carry = Buffer.allocUnsafe(Math.min(most, Math.max(2 * bytes, this.preallocatedBytes)));
+    this.#carry = this.#allocate(most, 2 * bytes);
     chunk.copy(this.#carry, 0, start);
     this.#carryBytes = bytes;
     this.#carryTotal = total;
@@ -145,13 +159,19 @@ export class FrameReader {
     const bytes = Math.min(target - this.#carryBytes, chunk.length - start);
     const needed = this.#carryBytes + bytes;
     if (needed > this.#carry.length) {
-      const wanted = Math.max(needed, 2 * this.#carry.length, this.preallocatedBytes);
-      const grown = Buffer.allocUnsafe(Math.min(target, wanted));
+      const grown = this.#allocate(target, Math.max(needed, 2 * this.#carry.length));
       this.#carry.copy(grown, 0, 0, this.#carryBytes);
       this.#carry = grown;
     }
-    chunk.copy(this.#carry, this.#carryBytes, start, start + bytes);
+    const { buffer, byteOffset } = this.#carry;
+    const isInPlace = chunk.buffer === buffer && chunk.byteOffset === byteOffset + this.#carryBytes;
+    if (!isInPlace) chunk.copy(this.#carry, this.#carryBytes, start, start + bytes);
     this.#carryBytes = needed;
     return start + bytes;
+  }
+
+  #allocate(totalBytes: number, wantedBytes: number): Buffer {
+    const sizeBytes = Math.min(totalBytes, Math.max(wantedBytes, this.preallocatedBytes));
+    return this.pages?.take(totalBytes) ?? Buffer.allocUnsafe(sizeBytes);
   }
 }

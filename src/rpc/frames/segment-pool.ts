@@ -27,13 +27,18 @@ export const SEGMENT_LARGE_BYTES = 64 * 1024;
 /** The most free small segments kept: 8 MiB, for in-flight writes on a thousand connections. */
 const FREE_SMALL_MAX = 1_024;
 
-/** The most free large segments kept: 8 MiB. */
-const FREE_LARGE_MAX = 128;
+/** The default limit on the free large segments. */
+const FREE_LARGE_BYTES = 8 * 1024 * 1024;
 
 /** A pool of reusable segments. There is one per thread, shared by all its connections. */
 export class SegmentPool {
   readonly #small: Spare<Segment[]> = new Spare(() => []);
   readonly #large: Spare<Segment[]> = new Spare(() => []);
+  readonly #freeLargeMax: number;
+
+  constructor(freeLargeBytes: number = FREE_LARGE_BYTES) {
+    this.#freeLargeMax = freeLargeBytes / SEGMENT_LARGE_BYTES;
+  }
 
   /** Takes a segment of SEGMENT_SMALL_BYTES. */
   takeSmall(): Segment {
@@ -55,7 +60,7 @@ export class SegmentPool {
     }
     assert(segment.bytes.length === SEGMENT_LARGE_BYTES, 'the segment belongs to this pool');
     const large = this.#large.value;
-    if (large.length < FREE_LARGE_MAX) large.push(segment);
+    if (large.length < this.#freeLargeMax) large.push(segment);
   }
 }
 

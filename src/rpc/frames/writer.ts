@@ -26,6 +26,9 @@ import type { Segment, SegmentPool } from './segment-pool.ts';
 /** Below this many bytes a loop copies faster than a call into the engine. */
 const COPY_LOOP_BYTES_MAX = 32;
 
+/** `append` copies up to this many bytes, because moving leaves two segments partly empty. */
+const APPEND_COPIED_BYTES_MAX = 256 * 1024;
+
 const NO_BYTES: Buffer = Buffer.alloc(0);
 const NO_VIEW = new DataView(new ArrayBuffer(0));
 
@@ -141,13 +144,24 @@ export class FrameWriter {
     assert(!this.#isOpen, 'no frame is open when frames are adopted');
     if (this.#isClosed) return other.drop();
     const wasPending = this.pendingBytes > 0;
-    if (this.#current !== undefined) this.#finishSegment();
-    for (let segment = other.take(); segment !== undefined; segment = other.take()) {
-      this.#finished.push(segment);
-      this.#finishedBytes += segment.usedBytes;
-    }
+    this.append(other);
     this.responseCount += other.responseCount;
     if (!wasPending && this.pendingBytes > 0) this.#onPending();
+  }
+
+  /** Moves another writer's bytes to the end of this one's. Both must use the same pool. */
+  append(other: FrameWriter): void {
+    const isCopied = other.pendingBytes <= APPEND_COPIED_BYTES_MAX;
+    if (!isCopied && this.#current !== undefined) this.#finishSegment();
+    for (let segment = other.take(); segment !== undefined; segment = other.take()) {
+      if (isCopied) {
+        this.bytes(segment.bytes.subarray(0, segment.usedBytes));
+        this.#pool.release(segment);
+      } else {
+        this.#finished.push(segment);
+        this.#finishedBytes += segment.usedBytes;
+      }
+    }
   }
 
   /** Drops all frames ended from now on. Frames that are already pending can still be taken. */

@@ -200,8 +200,8 @@ class MemoryBase implements MapBase {
     this.#view = new MemoryView(load(), this.tracker);
   }
 
-  readonly get: MapBase['get'] = (table, key, headBytes) =>
-    this.#view.get(table, key)?.subarray(0, headBytes);
+  readonly get: MapBase['get'] = (table, key) => this.#view.get(table, key);
+  readonly borrow: MapBase['borrow'] = this.get;
   readonly has: MapBase['has'] = (table, key) => this.#view.has(table, key);
   readonly cursor: MapBase['cursor'] = (table, bounds) => this.#view.cursor(table, bounds);
 

@@ -173,6 +173,7 @@ export class PagedResponse {
     const bytes = encodePage(reply, rest === undefined);
     pages.push({ request, length: bytes.length, checksum: keeps ? 0 : crc32(bytes) });
     if (keeps) this.#keep(pages.at(-1)!, bytes);
+    else this.#node.pages.release(bytes);
     this.#measuredBytes += bytes.length;
     if (this.#measuredBytes > TURN_BYTES) this.#endClaim();
     return rest;
@@ -202,7 +203,10 @@ export class PagedResponse {
       if (call.isEnded) throw new KvorumError(ErrorCode.Cancelled);
       do {
         // A view would keep the whole page in memory, even after the call has ended.
-        write(Buffer.from(this.#kept.get(page)!.subarray(offset, offset + SLICE_BYTES)));
+        const slice = this.#node.pages.take(Math.min(SLICE_BYTES, page.length - offset));
+        this.#kept.get(page)!.copy(slice, 0, offset);
+        write(slice);
+        this.#node.releaseAfterSent(call, slice);
         offset += SLICE_BYTES;
       } while (offset < page.length && call.queuedBytes === 0);
       if (!mayStay) this.#drop(page);
@@ -246,7 +250,11 @@ export class PagedResponse {
   }
 
   #drop(page: Page): void {
-    if (this.#kept.delete(page)) this.#call.outbox.all.charge(-page.length);
+    const bytes = this.#kept.get(page);
+    if (bytes === undefined) return;
+    this.#kept.delete(page);
+    this.#node.pages.release(bytes);
+    this.#call.outbox.all.charge(-page.length);
   }
 
   #read(body: RangeRequest, caller: Caller = this.#caller): Promise<RangeReply> {

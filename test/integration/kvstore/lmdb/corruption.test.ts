@@ -68,7 +68,7 @@ t.test('a range read fails with DataLoss on a corrupt key', async (t) => {
   t.equal(store.range(rangeOf('a', 'zz')), ErrorCode.DataLoss);
 });
 
-t.test("a read of a record's head verifies the rest too", async (t) => {
+t.test("a borrowed value is verified too", async (t) => {
   const directory = temporaryDirectory(t);
   const [intact, rotten] = [Buffer.from('intact'), Buffer.from('rotten')];
   const written = await createLmdbLocation(directory).open();
@@ -78,9 +78,8 @@ t.test("a read of a record's head verifies the rest too", async (t) => {
   await written.close();
   flipAll(join(directory, 'store', 'store.lmdb'), Buffer.from(PRECIOUS), 0);
   const map = await createLmdbLocation(directory).open();
-  const head = map.get(Table.Revisions, intact, 4);
-  t.throws(() => map.get(Table.Revisions, rotten, 4), { message: /checksum mismatch/ });
-  t.equal(String(head), 'head', 'a head outlasts the next read');
+  t.equal(String(map.borrow(Table.Revisions, intact)), 'head and tail');
+  t.throws(() => map.borrow(Table.Revisions, rotten), { message: /checksum mismatch/ });
   await map.close();
 });
 

@@ -164,8 +164,9 @@ function findReadDifference(
   if (map.count(table, bounds) !== expected.length) return 'a count';
   if (countInParts(map, table, bounds, most) !== expected.length) return 'a count in parts';
   const key = randomKey(random);
-  const found = map.get(table, key);
   const known = twin.tables[table]!.find((pair) => pair.key.equals(key))?.value;
-  const isSame = found === undefined ? known === undefined : known?.equals(found) === true;
-  return isSame ? undefined : 'a get';
+  const isKnown = (found: Buffer | undefined): boolean =>
+    found === undefined ? known === undefined : known?.equals(found) === true;
+  if (!isKnown(map.borrow(table, key))) return 'a borrowed value';
+  return isKnown(map.get(table, key)) ? undefined : 'a get';
 }
