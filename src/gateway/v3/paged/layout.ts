@@ -14,7 +14,8 @@ import { pairOf } from '../kv-responses.ts';
 export type Page = {
   readonly request: RangeRequest;
   readonly length: number;
-  readonly checksum: number;
+  /** Not computed for as long as the page is kept. */
+  checksum: number;
 };
 
 /** The encoded pairs of one range, which need not be in memory. */

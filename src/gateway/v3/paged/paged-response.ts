@@ -3,11 +3,13 @@
  * at the client's pace.
  *
  * A gRPC message begins with its length, so all pages are measured first. Those that fit into spare
- * memory are kept. The others are read again when the client is ready for them, and the node holds
- * the revision meanwhile (RangeHold). Responses take turns at being measured, so that a burst of
- * them finishes in order. Sending needs no turn, so a slow client never has one.
+ * memory are kept, until the client stalls. The others are read again when the client is ready for
+ * them, and the node holds the revision meanwhile (RangeHold). Responses take turns at being
+ * measured, so that a burst of them finishes in order. Sending needs no turn, so a slow client never
+ * has one.
  *
- * Invariant: a page is sent only if it equals the page that was measured.
+ * Invariants: a page is sent only if it equals the page that was measured. The response owns the
+ * buffers of its pages (page-pool.ts), and the transport gets only copies.
  */
 
 import { randomInt } from 'node:crypto';
@@ -48,6 +50,9 @@ const TURN_BYTES = 8 * 1024 * 1024;
 
 /** The size of the parts that the transport gets. Without spare memory, a client keeps one. */
 export const SLICE_BYTES: number = 2 * PAGED_RESPONSE_BYTES;
+
+/** Milliseconds for which a response keeps its pages while its client reads nothing. */
+export const KEPT_IDLE_MS = 1_000;
 
 /** The most that the length of a gRPC message can express. */
 const RESPONSE_BYTES_MAX = 2 ** 32 - 1;
@@ -155,7 +160,7 @@ export class PagedResponse {
     }
     if (this.#caller.principal !== undefined) {
       // A filtered range omits keys by the permissions at the time of each page.
-      const recount = { ...repeated(pages[0]!), countOnly: true, uncounted: false };
+      const recount = { ...repeated(pages[0]!.request), countOnly: true, uncounted: false };
       if ((await this.#read(recount)).count !== outline.count) throw overtaken();
     }
     if (lengthOf(pages) > 0) this.#gaps.set(outline, { pages, length: lengthOf(pages) });
@@ -190,16 +195,22 @@ export class PagedResponse {
     const write = this.#call.respondInParts!(sizeBytes);
     for (const part of parts) {
       if (Buffer.isBuffer(part)) write(part);
-      else
-        for (const page of part.pages)
-          await this.#sendPage(page, page === part.pages.at(-1), write);
+      else for (const page of part.pages) await this.#sendPage(page, write);
     }
   }
 
-  async #sendPage(page: Page, isLast: boolean, write: (bytes: Buffer) => void): Promise<void> {
+  /** @param sentBytes the part of the page that has been sent */
+  async #sendPage(page: Page, write: (bytes: Buffer) => void, sentBytes = 0): Promise<void> {
     const call = this.#call;
-    for (let offset = 0; offset < page.length; await drained(call)) {
-      const mayStay = this.#kept.has(page) || (await this.#readAgain(page, isLast));
+    for (let offset = sentBytes; offset < page.length; await this.#drained()) {
+      if (!this.#kept.has(page) && page.request.pageBytes === 0) {
+        for (const piece of await this.#split(page)) {
+          await this.#sendPage(piece, write, offset);
+          offset = Math.max(0, offset - piece.length);
+        }
+        return;
+      }
+      const mayStay = this.#kept.has(page) || (await this.#keepAgain(page));
       if (call.isEnded) throw new KvorumError(ErrorCode.Cancelled);
       do {
         // A view would keep the whole page in memory, even after the call has ended.
@@ -214,17 +225,55 @@ export class PagedResponse {
     this.#drop(page);
   }
 
-  /** Brings a page into memory, and returns whether it may stay there until it has been sent. */
-  async #readAgain(page: Page, isLast: boolean): Promise<boolean> {
-    await this.#claim(false);
-    const reply = await this.#read(repeated(page)).catch((error) => {
-      throw hasCode(error, ErrorCode.Compacted) ? overtaken() : error;
+  /** Waits for the client to read what is queued. If it stalls, others get the spare memory. */
+  async #drained(): Promise<void> {
+    const call = this.#call;
+    let { queuedBytes } = call;
+    if (queuedBytes === 0) return;
+    const timer = this.#node.clock.every(KEPT_IDLE_MS, () => {
+      for (const [page, bytes] of call.queuedBytes === queuedBytes ? this.#kept : []) {
+        page.checksum = crc32(bytes);
+        this.#drop(page);
+      }
+      ({ queuedBytes } = call);
     });
-    this.#endClaim();
-    const bytes = encodePage(reply, isLast);
+    await drained(call);
+    timer.cancel();
+  }
+
+  /** Brings a page into memory, and returns whether it may stay there until it has been sent. */
+  async #keepAgain(page: Page): Promise<boolean> {
+    const bytes = encodePage(await this.#readAgain(page.request), false).subarray(0, page.length);
     if (crc32(bytes) !== page.checksum) throw overtaken();
     this.#keep(page, bytes);
     return this.#call.outbox.all.hasSpare;
+  }
+
+  /** Measures the first page of `resume` in ordinary pages. It is too large to read per slice. */
+  async #split(page: Page): Promise<Page[]> {
+    const pieces: Page[] = [];
+    let checksum = 0;
+    let rest: RangeRequest | undefined = page.request;
+    while (rest !== undefined && lengthOf(pieces) < page.length) {
+      const request: RangeRequest = { ...rest, pageBytes: this.#call.outbox.all.pageBytes() };
+      const reply = await this.#readAgain(request);
+      const bytes = encodePage(reply, false).subarray(0, page.length - lengthOf(pieces));
+      pieces.push({ request, length: bytes.length, checksum: crc32(bytes) });
+      checksum = crc32(bytes, checksum);
+      rest = rangeAfter(request, reply, extentOf(reply));
+      this.#node.pages.release(bytes);
+    }
+    if (checksum !== page.checksum) throw overtaken();
+    return pieces;
+  }
+
+  async #readAgain(request: RangeRequest): Promise<RangeReply> {
+    await this.#claim(false);
+    const reply = await this.#read(repeated(request)).catch((error) => {
+      throw hasCode(error, ErrorCode.Compacted) ? overtaken() : error;
+    });
+    this.#endClaim();
+    return reply;
   }
 
   // ---- memory and the node ----
@@ -271,7 +320,7 @@ function overtaken(): RpcError {
   return new RpcError(GrpcCode.Unavailable, OVERTAKEN);
 }
 
-function repeated({ request }: Page): RangeRequest {
+function repeated(request: RangeRequest): RangeRequest {
   return { ...request, hold: { ...request.hold!, isRepeated: true } };
 }
 

@@ -1,5 +1,8 @@
 /** Responses that are too large for the member's memory, or whose clients are slow. */
 
+import { once } from 'node:events';
+import { request as httpRequest } from 'node:http';
+import { text } from 'node:stream/consumers';
 import { isDeepStrictEqual } from 'node:util';
 import t from 'tap';
 import { PermissionType } from '../../../../include/auth.ts';
@@ -160,5 +163,37 @@ t.test('the part that a paused stream has queued does not keep its page in memor
   t.strictSame(
     retained.args().map(([{ buffer }]) => buffer.byteLength),
     [SLICE_BYTES],
+  );
+});
+
+t.test('a stalled list gives up its spare memory, and is complete later', async (t) => {
+  const { grpc, port, store } = await start(t);
+  let outboxes: Outboxes;
+  const { charge } = Outboxes.prototype;
+  t.capture(Outboxes.prototype, 'charge', function (deltaBytes) {
+    outboxes = this;
+    charge.call(this, deltaBytes);
+  });
+  const isDropped = () => outboxes.usedBytes < 4 * SLICE_BYTES;
+  for (const options of [{}, { sort_order: 2 }, { sort_target: 3, limit: COUNT - 1 }]) {
+    const range = { ...BIG, ...options };
+    const call = grpc.start(KVService.Range, range);
+    await call.started;
+    await until(isDropped);
+    const { header, ...response } = await call.next();
+    const whole = rangeResponse(header, store.range(rangeRequest(range)));
+    t.ok(isDeepStrictEqual({ header, ...response }, whole), JSON.stringify(options));
+  }
+  const request = httpRequest(`http://127.0.0.1:${port}/v3/kv/range`, { method: 'POST' });
+  const [json] = await once(request.end(toJson(RangeRequest, BIG)), 'response');
+  await until(isDropped);
+  const { kvs } = JSON.parse(await text(json));
+  const values = store.range(rangeRequest(BIG)).kvs.map(({ value }) => value.toString('base64'));
+  t.ok(
+    isDeepStrictEqual(
+      kvs.map(({ value }) => value),
+      values,
+    ),
+    'JSON',
   );
 });
