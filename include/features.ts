@@ -61,6 +61,8 @@ const FEATURES = {
   'reconfiguration-check': 9,
   /** A vacant replica answers a probe with ReplicaVacant. */
   'vacant-code': 10,
+  /** The reply to a filtered range has the checksum of the user's read permissions. */
+  'filter-checksum': 12,
 };
 
 /** Something that a protocol version added: a named feature, or a frame or entry type. */

@@ -80,6 +80,8 @@ export type RangeRequest = {
   readonly asMessages?: boolean;
   /** Makes the read one page of a larger response. */
   readonly hold?: RangeHold;
+  /** The `filterChecksum` of the earlier pages' replies, or 0 if they had none. It is not sent. */
+  readonly filterChecksum?: number;
 };
 
 /** Keeps a range's revision readable on one member, for later reads that name the same hold. */

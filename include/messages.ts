@@ -470,6 +470,8 @@ export type RangeReply = ReplyHeader &
     readonly asMessages?: boolean;
     /** The pairs as consecutive protobuf `kvs` fields of a RangeResponse. Replaces `kvs`. */
     readonly messages?: Buffer;
+    /** Set if a role filtered the range. It changes when the keys that the user may read do. */
+    readonly filterChecksum?: number | undefined;
   };
 /** The reply to a deletion. */
 export type DeleteRangeReply = ReplyHeader & Omit<DeleteRangeResult, 'revision'>;

@@ -12,12 +12,14 @@
  *   it (checkV2Path).
  */
 
+import { crc32 } from 'node:zlib';
 import {
   type Auth,
   AuthAction,
   type AuthRequest,
   CLUSTER,
   type DeleteRangeRequest,
+  FROM_KEY,
   type KeySpan,
   NO_RANGE_END,
   OpKind,
@@ -120,6 +122,13 @@ export function filteredParts(
   if (isSingleKey(keys) || !auth.filtersRanges(principal)) return undefined;
   const parts = auth.readableParts(principal, keys);
   return typeof parts === 'number' ? [] : parts;
+}
+
+/** Returns a checksum of all keys that a principal may read, which is never 0. */
+export function filterChecksumOf(auth: Auth, principal: Principal): number {
+  const parts = filteredParts(auth, principal, { key: FIRST_KEY, rangeEnd: FROM_KEY }) ?? [];
+  const bounds = parts.map(({ key, rangeEnd }) => [key.toString('hex'), rangeEnd.toString('hex')]);
+  return crc32(bounds.join()) || 1;
 }
 
 /** Checks that a principal may read a range. */

@@ -305,6 +305,10 @@ function decodableBy({ hello }: Connection, reply: Reply): Reply {
     const configuration = supports(version, 'member-urls') ? unplaced : withoutUrls(unplaced);
     return { ...reply, body: { ...reply.body, configuration } } as Reply;
   }
+  if (reply.type === FrameType.Range && reply.body.filterChecksum !== undefined) {
+    if (supports(version, 'filter-checksum')) return reply;
+    return { ...reply, body: { ...reply.body, filterChecksum: undefined } };
+  }
   if (reply.type === FrameType.LeaseList && !supports(version, 'partial-leases')) {
     const { isPartial: _, ...body } = reply.body;
     return { ...reply, body };

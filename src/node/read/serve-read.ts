@@ -32,7 +32,7 @@ import {
   type RequestType,
 } from '../../../include/rpc.ts';
 import { reportAlarms } from '../../base/alarms.ts';
-import { checkV2Path, filteredParts } from '../../kvstore/auth/check-access.ts';
+import { checkV2Path, filterChecksumOf, filteredParts } from '../../kvstore/auth/check-access.ts';
 import { guardRead } from '../../kvstore/halt-on-corruption.ts';
 import { hasKeyRange, isSingleKey } from '../../kvstore/reads/key-range.ts';
 import type { Store } from '../../kvstore/store.ts';
@@ -217,6 +217,7 @@ function readRange(
   const { responder, id } = read;
   /** The spans being read, once the read has begun. All of them must stay readable. */
   let spans: readonly KeySpan[] | undefined;
+  let filterChecksum: number | undefined;
   const asMessages = body.asMessages === true;
   const writer = isSingleKey(body) ? undefined : responder.sideWriter?.();
   const encoded = writer && new EncodedPairs(writer, asMessages);
@@ -225,13 +226,25 @@ function readRange(
   const begin = withReauthorization(store, check, () => {
     const parts = filteredParts(store.auth, responder.principal, body);
     spans = parts ?? [body];
+    filterChecksum = parts && filterChecksumOf(store.auth, responder.principal);
     return store.beginRange(body, member.memory.responseBytesMax, parts, encoded);
   });
   const send = (result: RangeResult | ErrorCode): void => {
     if (typeof result === 'number') return rejectRead(member, read, round, result);
     const { clusterId, nodeId, revision, term } = member.header(result.revision);
     const { kvs, more, count } = result;
-    const reply = { clusterId, nodeId, revision, term, kvs, more, count, asMessages, encoded };
+    const reply = {
+      clusterId,
+      nodeId,
+      revision,
+      term,
+      kvs,
+      more,
+      count,
+      asMessages,
+      encoded,
+      filterChecksum,
+    };
     if (!respondIfRoom(member, read, round, { type: FrameType.Range, body: reply })) return;
     member.onResponded(read, round, false);
   };

@@ -41,10 +41,11 @@ const RANGE_AS_MESSAGES = 64;
 const RANGE_HOLD = 128;
 const RANGE_BITS = 63;
 
-/** Result flags: whether more keys remain, and whether the pairs are encoded as protobuf. */
+/** Result flags: more keys remain, the pairs are protobuf, and a filter's checksum follows. */
 const RESULT_MORE = 1;
 const RESULT_MESSAGES = 2;
-const RESULT_BITS = 3;
+const RESULT_FILTERED = 4;
+const RESULT_BITS = 7;
 
 const NO_PAIRS: readonly KeyValue[] = Object.freeze([]);
 
@@ -204,7 +205,10 @@ export function readPutResult(body: BodyReader, revision: number): PutResult {
 }
 
 /** The result of a range, and the encoding to use for its pairs. */
-type EncodableRange = Pick<OutgoingRangeReply, 'kvs' | 'more' | 'count' | 'asMessages' | 'encoded'>;
+type EncodableRange = Pick<
+  OutgoingRangeReply,
+  'kvs' | 'more' | 'count' | 'asMessages' | 'encoded' | 'filterChecksum'
+>;
 
 /** Encodes the result of a range. */
 export function putRangeResult(writer: FrameWriter, result: EncodableRange): void {
@@ -217,9 +221,11 @@ export function putRangeResult(writer: FrameWriter, result: EncodableRange): voi
 
 /** Encodes the fields of a range result that precede its pairs. */
 export function putRangeHead(writer: FrameWriter, result: EncodableRange): void {
-  const { more, count, kvs, asMessages, encoded } = result;
-  writer.u8((more ? RESULT_MORE : 0) | (asMessages === true ? RESULT_MESSAGES : 0));
+  const { more, count, kvs, asMessages, encoded, filterChecksum } = result;
+  const filtered = filterChecksum === undefined ? 0 : RESULT_FILTERED;
+  writer.u8((more ? RESULT_MORE : 0) | (asMessages === true ? RESULT_MESSAGES : 0) | filtered);
   writer.u64(count);
+  if (filterChecksum !== undefined) writer.u32(filterChecksum);
   if (asMessages !== true) writer.u32(encoded?.count ?? kvs.length);
 }
 
@@ -227,12 +233,16 @@ export function putRangeHead(writer: FrameWriter, result: EncodableRange): void 
 export function readRangeResult(
   body: BodyReader,
   revision: number,
-): RangeResult & Pick<RangeReply, 'messages'> {
+): RangeResult & Pick<RangeReply, 'messages' | 'filterChecksum'> {
   const bits = body.bits('flags', RESULT_BITS);
   const more = (bits & RESULT_MORE) !== 0;
   const count = body.u64('count');
-  if ((bits & RESULT_MESSAGES) === 0) return { revision, kvs: readPairs(body), more, count };
-  return { revision, kvs: NO_PAIRS, more, count, messages: body.rest() };
+  const filterChecksum = (bits & RESULT_FILTERED) === 0 ? undefined : body.u32('filter checksum');
+  const result =
+    (bits & RESULT_MESSAGES) === 0
+      ? { revision, kvs: readPairs(body), more, count }
+      : { revision, kvs: NO_PAIRS, more, count, messages: body.rest() };
+  return filterChecksum === undefined ? result : { ...result, filterChecksum };
 }
 
 /** Encodes the result of a delete. */

@@ -72,9 +72,10 @@ export const RANGE_REPLY: Codec<RangeReply> = {
   },
   read: (body) => {
     const { clusterId, nodeId, revision, term } = readHeader(body);
-    const { kvs, more, count, messages } = readRangeResult(body, revision);
+    const { kvs, more, count, messages, filterChecksum } = readRangeResult(body, revision);
     const reply = { clusterId, nodeId, revision, term, kvs, more, count };
-    return messages === undefined ? reply : { ...reply, messages };
+    const filtered = filterChecksum === undefined ? reply : { ...reply, filterChecksum };
+    return messages === undefined ? filtered : { ...filtered, messages };
   },
 };
 

@@ -74,6 +74,7 @@ export class PagedResponse {
   /** The only references to pages' bytes that outlive a wait. They count as unread. */
   readonly #kept = new Map<Page, Buffer>();
   #measuredBytes = 0;
+  #filterChecksum: number | undefined;
   readonly #principal: Promise<Caller['principal']>;
   #caller: Caller;
   #endClaim = (): void => {};
@@ -159,9 +160,11 @@ export class PagedResponse {
       });
     }
     if (this.#caller.principal !== undefined) {
-      // A filtered range omits keys by the permissions at the time of each page.
+      // The permissions may also have changed between the count and the first page.
       const recount = { ...repeated(pages[0]!.request), countOnly: true, uncounted: false };
-      if ((await this.#read(recount)).count !== outline.count) throw overtaken();
+      const reply = await this.#read(recount);
+      this.#checkFilter(recount, reply);
+      if (reply.count !== outline.count) throw overtaken();
     }
     if (lengthOf(pages) > 0) this.#gaps.set(outline, { pages, length: lengthOf(pages) });
     return outline;
@@ -174,6 +177,7 @@ export class PagedResponse {
     reply: RangeReply,
     keeps: boolean,
   ): RangeRequest | undefined {
+    this.#checkFilter(request, reply);
     const rest = rangeAfter(request, reply, extentOf(reply));
     const bytes = encodePage(reply, rest === undefined);
     pages.push({ request, length: bytes.length, checksum: keeps ? 0 : crc32(bytes) });
@@ -182,6 +186,13 @@ export class PagedResponse {
     this.#measuredBytes += bytes.length;
     if (this.#measuredBytes > TURN_BYTES) this.#endClaim();
     return rest;
+  }
+
+  /** A filtered range omits keys by the permissions at the time of each page. A get never does. */
+  #checkFilter({ rangeEnd }: RangeRequest, { filterChecksum = 0 }: RangeReply): void {
+    if (rangeEnd.length === 0) return;
+    this.#filterChecksum ??= filterChecksum;
+    if (filterChecksum !== this.#filterChecksum) throw overtaken();
   }
 
   // ---- sending ----

@@ -16,6 +16,7 @@ import { rangeRequest, txnRequest } from '../../../../src/gateway/v3/kv-requests
 import { rangeResponse, txnResponse } from '../../../../src/gateway/v3/kv-responses.ts';
 import { SLICE_BYTES } from '../../../../src/gateway/v3/paged/paged-response.ts';
 import { SortedKeys } from '../../../../src/kvstore/state/sorted-keys.ts';
+import { withFixedPrincipal } from '../../../../src/node/respond/responder.ts';
 import { PacedClient } from '../../../support/conformance/paced-client.ts';
 import { startInProcess } from '../../../support/gateway/in-process.ts';
 import { clientOf } from '../../../support/node/admit/auth-fixture.ts';
@@ -116,6 +117,65 @@ t.test("a list needs its user's permission until its end", async (t) => {
   const { revision } = await root.put('k', '');
   await root.compact(revision);
   await until(() => store.compactedPhysically() === revision);
+});
+
+t.test('a filtered range fails if a permission is missing for one of its pages', async (t) => {
+  const { grpc, client, endpoint, member } = await start(t);
+  for (const name of ['root', 'app']) {
+    await client.addUser(name, { password: name });
+    await client.addRole(name);
+    await client.grantRole(name, name);
+  }
+  await client.grantPermission('app', 'big/', { prefix: true, type: PermissionType.Read });
+  await client.filterRanges('app', true);
+  await client.enableAuth();
+  const root = clientOf(t, [endpoint], { user: 'root', password: 'root' });
+  const app = clientOf(t, [endpoint], { user: 'app', password: 'app' });
+  const { token } = await grpc.call(AuthService.Authenticate, { name: 'app', password: 'app' });
+  const { readServer } = member;
+  const { serveLocal } = readServer;
+  const denial = { prefix: true, type: PermissionType.Read, denies: true };
+  /** Runs `before` ahead of the next page that is a serializable read, and `after` once it is done. */
+  const aroundNextPage = (before, after) => {
+    readServer.serveLocal = async (read) => {
+      if (read.request.body?.uncounted !== true) return serveLocal.call(readServer, read);
+      delete readServer.serveLocal;
+      await before();
+      const respond = async (id, reply) => {
+        const encoded = reply.body.encoded;
+        const writer = read.responder.sideWriter();
+        encoded.moveTo(writer);
+        await after();
+        const moveTo = (to) => to.append(writer);
+        read.responder.respond(id, {
+          ...reply,
+          body: { ...reply.body, encoded: { ...encoded, moveTo } },
+        });
+      };
+      readServer.serveLocal({
+        ...read,
+        responder: { ...withFixedPrincipal(read.responder), respond },
+      });
+    };
+  };
+  const hideForOnePage = () =>
+    aroundNextPage(
+      () => root.grantPermission('app', 'big/2', denial),
+      () => root.revokePermission('app', 'big/2', denial),
+    );
+  hideForOnePage();
+  await t.rejects(grpc.start(KVService.Range, BIG, { token }).rest(), /status 14/);
+  hideForOnePage();
+  await t.rejects(grpc.start(KVService.RangeStream, BIG, { token }).rest(), /status 3/);
+  hideForOnePage();
+  await t.rejects(app.range('big/', { prefix: true, serializable: true }), /permissions changed/);
+
+  aroundNextPage(
+    () => root.addRole('other'),
+    () => root.grantPermission('other', 'big/2', denial),
+  );
+  const [{ kvs }] = await grpc.start(KVService.Range, BIG, { token }).rest();
+  t.equal(kvs.length, COUNT, "another role's change does not interrupt it");
 });
 
 /** Counts the pairs that the node sends to its gateway during a call, and its sorts. */
