@@ -99,10 +99,17 @@ export class PacedCall<Q, S> {
 export class PacedClient {
   readonly session: ClientHttp2Session;
 
-  /** @param windowBytes the flow-control window of each stream */
-  constructor(endpoint: string, windowBytes = 65_535) {
+  /**
+   * @param windowBytes the flow-control window of each stream
+   * @param ca the certificate of the authority, if the server uses TLS
+   */
+  constructor(endpoint: string, windowBytes = 65_535, ca: Buffer | undefined = undefined) {
     const settings = { initialWindowSize: windowBytes };
-    this.session = connect(`http://${endpoint}`, { settings, maxSessionMemory: 1_000 });
+    this.session = connect(`${ca ? 'https' : 'http'}://${endpoint}`, {
+      settings,
+      maxSessionMemory: 1_000,
+      ca,
+    });
     this.session.on('error', () => {});
     this.session.on('connect', () => this.session.setLocalWindowSize(2 ** 30));
   }

@@ -1,5 +1,6 @@
 /** Test helper: an in-process single-member cluster that is called without a socket. */
 
+import type { Duplex } from 'node:stream';
 import type { Test } from 'tap';
 import type { WatchBatch, WatchSink } from '../../../include/kvstore.ts';
 import { ELECTION_MS, HEARTBEAT_MS, Role } from '../../../include/node.ts';
@@ -21,6 +22,7 @@ import type { NodeMachine } from '../../../src/node/options.ts';
 import type { ReadRequest } from '../../../src/node/read/read-index-queue.ts';
 import { NO_FLOW_CONTROL, type Responder } from '../../../src/node/respond/responder.ts';
 import { encodeCommand } from '../../../src/rpc/codecs/command.ts';
+import { createMemoryPair } from '../../../src/rpc/connections/memory-pair.ts';
 import { until } from '../wait.ts';
 import { GrowingCluster } from './growing-cluster.ts';
 
@@ -46,6 +48,13 @@ export class LoneMember {
   get member(): Member {
     return this.#node.member;
   }
+
+  /** Opens an in-process connection, as a gateway thread does. */
+  readonly openOwn = (): Duplex => {
+    const [near, far] = createMemoryPair();
+    this.#node.adoptLocal(far);
+    return near;
+  };
 
   /** Restarts the member on its data directory, and resolves when it is the leader. */
   async restart(): Promise<void> {

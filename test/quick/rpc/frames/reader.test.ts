@@ -1,6 +1,8 @@
+import { isDeepStrictEqual } from 'node:util';
 import t from 'tap';
 import { ErrorCode, FRAME_LENGTH_MIN, FrameType } from '../../../../include/rpc.ts';
 import { createRandom } from '../../../../src/base/random.ts';
+import { PagePool } from '../../../../src/rpc/frames/page-pool.ts';
 import { FrameReader } from '../../../../src/rpc/frames/reader.ts';
 import { bytesOf, type Frame, framesOf } from '../../../../src/sim/faults/frames.ts';
 import { SAMPLES } from '../../../support/rpc/samples.ts';
@@ -153,3 +155,28 @@ for (const [name, length, code] of refused) {
     t.throws(() => slow.read(bytes.subarray(3)), { code });
   });
 }
+
+t.test('chunks that the reader supplies give the same frames, in buffers of a pool', async (t) => {
+  const random = createRandom(1);
+  const stream = bytesOf((writer) => {
+    for (let id = 0; id < 60; id += 1) {
+      writer.begin(FrameType.SnapshotChunk, id);
+      writer.bytes(Buffer.alloc(random.below(2) * random.below(300_000), `${id},`));
+      writer.end();
+    }
+  });
+  const pages = new PagePool(MAX);
+  const frames: Frame[] = [];
+  const reader = new FrameReader(MAX, (type, _flags, id, buffer, start, end) => {
+    frames.push({ type, id, body: Buffer.from(buffer.subarray(start, end)) });
+    pages.release(buffer.subarray(start, end).fill(0));
+  });
+  reader.pages = pages;
+  for (let offset = 0; offset < stream.length; ) {
+    const arrivedBytes = 1 + random.below(random.below(2) === 0 ? 12 : 200_000);
+    const chunk = reader.nextChunk(Math.min(arrivedBytes, stream.length - offset));
+    offset += stream.copy(chunk, 0, offset);
+    reader.read(chunk);
+  }
+  t.ok(isDeepStrictEqual(frames, framesOf(stream)));
+});
