@@ -5,7 +5,15 @@
 
 import { type KeyValue, type StoreCorruption, Table } from '../../../include/kvstore.ts';
 import { assert } from '../../base/assert.ts';
-import { createRevisionOf, headKey, headMain, leaseOf, versionOf } from '../records/key.ts';
+import { copyFrom } from '../map/copy-from.ts';
+import {
+  createRevisionOf,
+  headKey,
+  headMain,
+  leaseOf,
+  REVISION_KEY_BYTES,
+  versionOf,
+} from '../records/key.ts';
 import {
   isDeletion,
   jumpKey,
@@ -17,6 +25,9 @@ import {
   toKeyValue,
 } from '../records/revision.ts';
 import type { StoreState } from '../state/store-state.ts';
+
+/** Holds the key of one lookup, because creating a view costs more than copying it. */
+const scratchKey: Buffer = Buffer.alloc(REVISION_KEY_BYTES);
 
 /** A key as of some revision. */
 export type Candidate = {
@@ -106,7 +117,9 @@ export function fetch(state: StoreState, candidate: Candidate): Buffer {
 /** Returns a candidate's value, which is valid only until the next read of the map. */
 export function borrow(state: StoreState, candidate: Candidate): Buffer {
   if (candidate.value !== undefined) return candidate.value;
-  const record = state.map.borrow(Table.Revisions, headKey(recordOf(candidate)));
+  const keyRecord = recordOf(candidate);
+  copyFrom(keyRecord, keyRecord.length - REVISION_KEY_BYTES, scratchKey);
+  const record = state.map.borrow(Table.Revisions, scratchKey);
   if (record === undefined) throw missingRevisionError(state);
   return storedValue(record);
 }

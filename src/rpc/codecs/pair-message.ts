@@ -22,12 +22,11 @@ export function putPairMessage(writer: FrameWriter, pair: KeyValue): void {
   const { key, value, createRevision, modRevision, version, lease } = pair;
   const counters = countBytes(createRevision) + countBytes(modRevision) + countBytes(version);
   const leaseBytes = lease === 0n ? 0 : 1 + bigBytes(lease);
-  writer.u8(KVS);
-  putNumber(writer, sizedBytes(key) + counters + sizedBytes(value) + leaseBytes);
+  writer.varintField(KVS, sizedBytes(key) + counters + sizedBytes(value) + leaseBytes);
   putSized(writer, KEY, key);
-  putCount(writer, CREATE_REVISION, createRevision);
-  putCount(writer, MOD_REVISION, modRevision);
-  putCount(writer, VERSION, version);
+  writer.varintField(CREATE_REVISION, createRevision);
+  writer.varintField(MOD_REVISION, modRevision);
+  writer.varintField(VERSION, version);
   putSized(writer, VALUE, value);
   if (lease === 0n) return;
   writer.u8(LEASE);
@@ -37,7 +36,7 @@ export function putPairMessage(writer: FrameWriter, pair: KeyValue): void {
 /** Returns the size of a varint, without its tag. */
 function varintBytes(value: number): number {
   let count = 1;
-  for (let rest = value; rest >= 0x80; rest = Math.floor(rest / 0x80)) count += 1;
+  for (let limit = 0x80; value >= limit; limit *= 0x80) count += 1;
   return count;
 }
 
@@ -63,22 +62,8 @@ function lowWord(value: bigint): number {
   return Number(value & LOW_WORD);
 }
 
-function putNumber(writer: FrameWriter, value: number): void {
-  let rest = value;
-  for (; rest >= 0x80; rest = Math.floor(rest / 0x80)) writer.u8((rest % 0x80) | 0x80);
-  writer.u8(rest);
-}
-
-function putCount(writer: FrameWriter, tag: number, value: number): void {
-  if (value === 0) return;
-  writer.u8(tag);
-  putNumber(writer, value);
-}
-
 function putSized(writer: FrameWriter, tag: number, bytes: Buffer): void {
-  if (bytes.length === 0) return;
-  writer.u8(tag);
-  putNumber(writer, bytes.length);
+  writer.varintField(tag, bytes.length);
   writer.bytes(bytes);
 }
 

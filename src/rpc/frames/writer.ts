@@ -26,6 +26,9 @@ import type { Segment, SegmentPool } from './segment-pool.ts';
 /** Below this many bytes a loop copies faster than a call into the engine. */
 const COPY_LOOP_BYTES_MAX = 32;
 
+/** A tag, and 53 bits in groups of seven. */
+const VARINT_FIELD_BYTES_MAX = 9;
+
 /** `append` copies up to this many bytes, because moving leaves two segments partly empty. */
 const APPEND_COPIED_BYTES_MAX = 256 * 1024;
 
@@ -245,6 +248,22 @@ export class FrameWriter {
     this.#view.setInt32(this.#position, high);
     this.#view.setUint32(this.#position + 4, value - high * 0x1_0000_0000);
     this.#position += 8;
+  }
+
+  /** Writes a protobuf tag of one byte and a counter as a varint, or nothing if that is 0. */
+  varintField(tag: number, value: number): void {
+    if (value === 0) return;
+    if (this.#position + VARINT_FIELD_BYTES_MAX > this.#bytes.length) this.#nextSegment();
+    const bytes = this.#bytes;
+    let at = this.#position;
+    bytes[at] = tag;
+    let rest = value;
+    for (at += 1; rest >= 0x80; at += 1) {
+      bytes[at] = rest | 0x80;
+      rest = rest > 0xffff_ffff ? Math.floor(rest / 0x80) : rest >>> 7;
+    }
+    bytes[at] = rest;
+    this.#position = at + 1;
   }
 
   /** Writes a finite IEEE 754 double. */
