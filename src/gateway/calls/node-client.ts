@@ -176,7 +176,7 @@ export class NodeClient extends MemberClient {
     begin();
   }
 
-  /** Passes a buffer that a call has just written to its transport, which frees it once it is sent. */
+  /** Gives up a buffer that a call has just written. Its transport frees it once it is sent. */
   releaseAfterSent(call: Call<never>, page: Buffer): void {
     if (page.length >= PAGE_BYTES_MIN) call.afterSent?.(() => this.pages.release(page));
   }

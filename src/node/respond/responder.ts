@@ -25,7 +25,7 @@ export type Responder = FlowControl & {
   readonly accounting?: { readonly callerOf: (id: number) => Caller | undefined } | undefined;
   /** Returns whether the member has memory for a response of this size. Absent if it always has. */
   readonly hasRoom?: ((sizeBytes: number) => boolean) | undefined;
-  /** Creates a writer for a reply's pairs (EncodedPairs), if `respond` encodes before it returns. */
+  /** Creates a writer for EncodedPairs. Defined only if `respond` encodes before it returns. */
   readonly sideWriter?: (() => FrameWriter) | undefined;
   /** Sends the response to a successful request. */
   readonly respond: (id: number, reply: Reply) => void;

@@ -2,9 +2,9 @@
  * Reuses the buffers in which a gateway holds the pages of lists. New memory costs a page fault per
  * 4 KiB, which is several times the cost of copying it, and old buffers cost full collections.
  *
- * Invariant: a buffer has one owner, and only that owner releases it, once. It passes from the frame
- * reader to the call that gets the reply, and from there to the transport, until the socket has
- * written it (`Call.afterSent`). After a release, its bytes may be those of another client.
+ * Invariant: a buffer has one owner, and only that owner releases it, once. It passes from the
+ * frame reader to the call that gets the reply, and from there to the transport, until the socket
+ * has written it (`Call.afterSent`). After a release, its bytes may be those of another client.
  * Releasing is optional: a buffer whose owner does not release it is garbage like any other.
  */
 

@@ -6,9 +6,9 @@
  * the bytes received (to at most twice as many) rather than with the announced length, which is
  * trusted only up to `preallocatedBytes`.
  *
- * Invariants: the reader never modifies a delivered buffer, so a view of it stays valid after the call (but
- * pins the chunk, so copy long-lived data). While the reader is stopped, at most the rest of one
- * chunk is buffered.
+ * Invariants: the reader never modifies a delivered buffer, so a view of it stays valid after the
+ * call (but pins the chunk, so copy long-lived data). While the reader is stopped, at most the rest
+ * of one chunk is buffered.
  */
 
 import { FRAME_HEADER_BYTES, FRAME_LENGTH_BYTES } from '../../../include/rpc.ts';

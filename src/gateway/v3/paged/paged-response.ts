@@ -5,8 +5,8 @@
  * A gRPC message begins with its length, so all pages are measured first. Those that fit into spare
  * memory are kept, until the client stalls. The others are read again when the client is ready for
  * them, and the node holds the revision meanwhile (RangeHold). Responses take turns at being
- * measured, so that a burst of them finishes in order. Sending needs no turn, so a slow client never
- * has one.
+ * measured, so that a burst of them finishes in order. Sending needs no turn, so a slow client
+ * never has one.
  *
  * Invariants: a page is sent only if it equals the page that was measured. The response owns the
  * buffers of its pages (page-pool.ts), and the transport gets only copies.

@@ -135,7 +135,7 @@ t.test('a filtered range fails if a permission is missing for one of its pages',
   const { readServer } = member;
   const { serveLocal } = readServer;
   const denial = { prefix: true, type: PermissionType.Read, denies: true };
-  /** Runs `before` ahead of the next page that is a serializable read, and `after` once it is done. */
+  /** Runs `before` ahead of the next page but the first, and `after` once that is read. */
   const aroundNextPage = (before, after) => {
     readServer.serveLocal = async (read) => {
       if (read.request.body?.uncounted !== true) return serveLocal.call(readServer, read);

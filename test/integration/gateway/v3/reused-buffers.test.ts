@@ -1,4 +1,4 @@
-/** A list's bytes pass through reused buffers. Here each buffer is overwritten when it is released. */
+/** A list's bytes pass through reused buffers. Here each one is overwritten at its release. */
 
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';

@@ -68,7 +68,7 @@ t.test('a range read fails with DataLoss on a corrupt key', async (t) => {
   t.equal(store.range(rangeOf('a', 'zz')), ErrorCode.DataLoss);
 });
 
-t.test("a borrowed value is verified too", async (t) => {
+t.test('a borrowed value is verified too', async (t) => {
   const directory = temporaryDirectory(t);
   const [intact, rotten] = [Buffer.from('intact'), Buffer.from('rotten')];
   const written = await createLmdbLocation(directory).open();
