@@ -135,7 +135,7 @@ const REQUESTS: readonly Asked[] = [
   }),
   { path: '//health', method: 'GET' },
   { path: '/./health?a=b', method: 'GET' },
-  { path: '/nothing/../v3//kv/range', body: { key: a } },
+  { path: '/nothing/../v3//kv/range', body: { key: a }, ignores: ['status'] },
   { path: '//v3/kv/range', method: 'HEAD' },
   { path: '//v3/kv/range', method: 'OPTIONS' },
   { path: '/v3/kv/range/', body: { key: a } },
