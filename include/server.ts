@@ -232,6 +232,8 @@ export type GatewayConfig = {
   readonly hasUi: boolean;
   /** Whether etcd's v2 API is served. */
   readonly hasV2: boolean;
+  /** Whether etcd's MemberList call is served without a valid login. Default: false. */
+  readonly hasPublicMemberList?: boolean;
   /** etcd's `--strict-reconfig-check`. Default: true. */
   readonly checksReconfiguration?: boolean;
   /** The etcd version that is reported to clients. */

@@ -58,6 +58,8 @@ export type GatewayOptions = NodeClientOptions & {
   readonly bcryptCost?: number | undefined;
   /** Whether to serve etcd's v2 API as well. Defaults to false. */
   readonly hasV2?: boolean | undefined;
+  /** Whether MemberList is served without a valid login. Defaults to false. */
+  readonly hasPublicMemberList?: boolean | undefined;
   /** The etcd release that the gateway reports. Defaults to ETCD_VERSION. */
   readonly release?: EtcdRelease | undefined;
   /** Whether to serve the web UI at /ui/. */
@@ -189,12 +191,12 @@ function addServices(
   release: EtcdRelease,
   hash: HashPassword,
   streams: WatchStreams,
-  { clock, log }: GatewayOptions,
+  { clock, log, hasPublicMemberList = false }: GatewayOptions,
 ): void {
   addKv(methods, node);
   addWatch(methods, node, gate, streams);
   addLease(methods, node);
-  addCluster(methods, node);
+  addCluster(methods, node, hasPublicMemberList);
   addMaintenance(methods, node, release, log);
   addAuth(methods, node, gate, hash);
   addLock(methods, node);

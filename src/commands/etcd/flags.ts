@@ -67,6 +67,7 @@ export const SHARED_SETTINGS: readonly SettingName[] = [
   'metrics-limit-labels',
   'listen-ui',
   'no-ui',
+  'public-member-list',
   'report-version',
   'gateway-threads',
   'cors',

@@ -2,7 +2,7 @@
  * Identifies the principal of a call from the credentials that the client sent. The gateway
  * forwards them, and the node verifies them.
  *
- * The gateway never uses its own identity for a request that a client can influence.
+ * The gateway never uses its own identity for a request whose subject a client can choose.
  */
 
 import { CLUSTER } from '../../../include/kvstore.ts';

@@ -39,8 +39,12 @@ const OWN_RECORD_TIMEOUT_MS = 1_000;
 /** Asks a node for the members that it knows of, without consulting the leader. */
 export const KNOWN_MEMBERS = { type: FrameType.MemberList, body: { serializable: true } } as const;
 
-/** Registers the Cluster service. */
-export function addCluster(methods: Methods, node: NodeClient): void {
+/**
+ * Registers the Cluster service.
+ *
+ * @param isListPublic MemberList ignores the caller's credentials, even an invalid token
+ */
+export function addCluster(methods: Methods, node: NodeClient, isListPublic: boolean): void {
   const responseOf = (reply: MembersReport & ReplyHeader) => ({
     // A Cluster response carries no revision.
     header: { ...node.header(reply), revision: 0 },
@@ -48,7 +52,9 @@ export function addCluster(methods: Methods, node: NodeClient): void {
   });
   methods.unaryAsync(ClusterService.MemberList, async ({ linearizable }, call) => {
     const body = { serializable: !linearizable };
-    return responseOf(await node.request({ type: FrameType.MemberList, body }, call));
+    const { origin, outbox, pendingRequests } = call;
+    const caller = isListPublic ? { ...GATEWAY_CALLER, origin, outbox, pendingRequests } : call;
+    return responseOf(await node.request({ type: FrameType.MemberList, body }, caller));
   });
   methods.unaryAsync(ClusterService.MemberAdd, async ({ peerURLs, isLearner }, call) => {
     const add = { ...peerAddressOf(peerURLs), isLearner };

@@ -378,6 +378,11 @@ const CLIENT_PORT_SETTINGS = inGroup(SettingGroup.ClientPort, {
     default: false,
     description: "Do not serve etcd's v2 API on the client port",
   },
+  'public-member-list': {
+    type: BOOLEAN,
+    default: false,
+    description: "Serve etcd's MemberList call without a valid login, as older etcd releases do",
+  },
   'report-version': {
     type: ETCD_RELEASE,
     default: etcdRelease(ETCD_VERSION)!,

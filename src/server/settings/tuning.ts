@@ -141,6 +141,7 @@ function readGateway(settings: ServerSettings): GatewayConfig {
     tracing: readTracing(settings),
     hasUi: !get('no-ui'),
     hasV2: !get('no-v2'),
+    hasPublicMemberList: get('public-member-list'),
     release: get('report-version'),
     isOptional: false,
   };

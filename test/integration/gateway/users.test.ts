@@ -43,8 +43,13 @@ type Guarded = {
   readonly ann: string;
 };
 
-async function startGuarded(t: Test, more: readonly Permission[] = [], size = 1): Promise<Guarded> {
-  const { clientEndpoints, cluster } = await startGateways(t, size, ['--bcrypt-cost', '4']);
+async function startGuarded(
+  t: Test,
+  more: readonly Permission[] = [],
+  size = 1,
+  flags: readonly string[] = [],
+): Promise<Guarded> {
+  const { clientEndpoints, cluster } = await startGateways(t, size, ['--bcrypt-cost=4', ...flags]);
   const endpoint = clientEndpoints[0]!;
   const port = Number(endpoint.split(':')[1]);
   const callers = [jsonCaller(port), grpcCaller(port)];
@@ -295,4 +300,21 @@ t.test('health and metrics need no login, but setting the log level needs root',
   t.equal(await set({}), 400);
   t.equal(await set({ authorization: ann }), 403);
   t.equal(await set({ authorization: root }), 204);
+});
+
+t.test('--public-member-list opens the member list, and no other call', async (t) => {
+  const { callers } = await startGuarded(t, [], 1, ['--public-member-list']);
+  for (const caller of callers) {
+    for (const [token, rejection] of [
+      [undefined, NOBODY],
+      ['expired.1', FORGED],
+    ] as const) {
+      for (const linearizable of [false, true]) {
+        const list = await caller.ask('/v3/cluster/member/list', { linearizable }, token);
+        t.match(list, { members: { length: 1 } });
+      }
+      t.match(await caller.ask('/v3/kv/range', { key: base64('a') }, token), rejection);
+      t.match(await caller.ask('/v3/cluster/member/remove', { ID: '1' }, token), rejection);
+    }
+  }
 });
