@@ -244,6 +244,11 @@ export type SnapshotOptions = StatusOptions & {
 export type SnapshotFormat = {
   /** Bytes of the file produced so far. */
   readonly sizeBytes: number;
+  /**
+   * If defined, it receives the same chunks as `chunk` does, before `begin`. A node before release
+   * 0.9 sends no such preview.
+   */
+  readonly preview?: (clusterId: bigint, bytes: Buffer) => void;
   /** @param sizes the size of each table; empty if the node does not report sizes */
   readonly begin: (clusterId: bigint, sizes: readonly TableSize[]) => Iterable<Buffer>;
   readonly chunk: (bytes: Buffer) => Iterable<Buffer>;

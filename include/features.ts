@@ -63,6 +63,8 @@ const FEATURES = {
   'vacant-code': 10,
   /** The reply to a filtered range has the checksum of the user's read permissions. */
   'filter-checksum': 12,
+  /** A node sends a snapshot twice on request, so that the client can measure it first. */
+  'snapshot-preview': 12,
 };
 
 /** Something that a protocol version added: a named feature, or a frame or entry type. */

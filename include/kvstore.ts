@@ -169,6 +169,8 @@ export type SnapshotReader = {
    * the buffer, and may supply one of that size. Takes about 1 ms.
    */
   readonly next: (buffer?: Buffer) => Buffer | undefined;
+  /** Makes `next` start again at the first chunk. */
+  readonly rewind: () => void;
   /** Releases the snapshot, whether or not it was read to the end. */
   readonly close: () => void;
 };

@@ -326,7 +326,7 @@ type Bodies = WriteBodies & {
   [FrameType.LeaseList]: [undefined, LeaseListReply];
   [FrameType.SessionList]: [SessionListRequest, SessionListReply];
   [FrameType.AlarmList]: [undefined, AlarmsReply];
-  [FrameType.SnapshotSave]: [undefined, SnapshotSaveReply];
+  [FrameType.SnapshotSave]: [SnapshotSaveRequest, SnapshotSaveReply];
   [FrameType.HashKv]: [HashKvRequest, HashKvReply];
   [FrameType.QuotaList]: [undefined, QuotaListReply];
   [FrameType.Usage]: [UsageRequest, ReplyHeader & UsagePage];
@@ -530,6 +530,9 @@ export type QuotaListReply = ReplyHeader & QuotaReport;
 
 /** The reply to a v2 request. */
 export type V2Reply = ReplyHeader & V2Response;
+
+/** Requests a backup stream. With `hasPreview`, its chunks are also sent before its sizes. */
+export type SnapshotSaveRequest = { readonly hasPreview?: true };
 
 /** All active alarms, or the one that was raised or disarmed. */
 export type AlarmsReply = ReplyHeader & AlarmReport;

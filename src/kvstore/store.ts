@@ -305,6 +305,7 @@ class OpenStore {
       ...positionOf(view),
       sizes: view.sizes,
       next: (buffer) => stream.next(buffer),
+      rewind: () => stream.rewind(),
       close: () => {
         stream.close();
         this.#exports.delete(stream);

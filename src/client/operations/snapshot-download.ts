@@ -20,6 +20,7 @@ import {
   PROTOCOL_VERSION,
   type SnapshotSaveReply,
   type StatusReply,
+  supports,
 } from '../../../include/rpc.ts';
 import { onAbort } from '../../base/abort.ts';
 import type { Clock } from '../../base/clock.ts';
@@ -97,6 +98,7 @@ class Download {
   /** The caller's format, or kvorum's own once the cluster's version is known. */
   #file: SnapshotFormat | undefined;
   #clusterId = 0n;
+  #hasPreview = false;
   #isBegun = false;
   #resolve: (saved: SavedSnapshot) => void = () => {};
   /** Fails the download. Only the first reason is reported. */
@@ -196,7 +198,10 @@ class Download {
   #requestSnapshot({ clusterId, clusterVersion }: StatusReply): void {
     this.#file ??= new SnapshotFileWriter(clusterVersion);
     this.#clusterId = clusterId;
-    this.#request(SAVE_ID, { type: FrameType.SnapshotSave });
+    const version = this.connection.hello?.version ?? 0;
+    this.#hasPreview = this.#file.preview !== undefined && supports(version, 'snapshot-preview');
+    const body = this.#hasPreview ? ({ hasPreview: true } as const) : {};
+    this.#request(SAVE_ID, { type: FrameType.SnapshotSave, body });
   }
 
   /** Writes the file header once. Nodes of an older release send no table sizes. */
@@ -207,6 +212,13 @@ class Download {
   }
 
   #chunk(bytes: Buffer): void {
+    if (this.#hasPreview && !this.#isBegun) {
+      this.#deliver(() => {
+        this.#file!.preview!(this.#clusterId, bytes);
+        return [];
+      });
+      return;
+    }
     this.#streamBytes += bytes.length;
     this.#checksum = crc32(bytes, this.#checksum);
     this.#start([]);

@@ -4,8 +4,9 @@
  *
  *   meta | meta | the pages of each bucket in turn | free pages | freelist | root
  *
- * The meta pages refer to the last pages, so the page count is fixed in advance at an upper bound
- * (`pagesFor`). Unused pages go on the freelist, where bbolt reuses them for later writes.
+ * The meta pages refer to the last pages, so the page count is fixed in advance: by a trial run
+ * (`pagesNeeded`), or at an upper bound (`pagesFor`). Unused pages go on the freelist. bbolt reuses
+ * them for later writes, but etcd's quota counts them.
  *
  * A page is closed once it holds PAGE_FILL_BYTES, and takes as many overflow pages as it needs. So
  * all but its last overflow page are full, whatever the size of the pairs. bbolt splits such a page
@@ -39,6 +40,9 @@ const FIRST_PAGE = 2;
 
 /** Pages in every database besides those of its pairs: two meta pages, freelist and root. */
 const FIXED_PAGES = 4;
+
+/** More pages than any database has. */
+const TRIAL_PAGES = 2 ** 40;
 
 /** Zeros for the free pages that are yielded in one piece. */
 const ZEROS = Buffer.alloc(256 * PAGE_BYTES);
@@ -74,6 +78,11 @@ function freelistPagesFor(pageCount: number): number {
   return Math.ceil((PAGE_HEADER_BYTES + 8 * (1 + pageCount)) / PAGE_BYTES);
 }
 
+/** Returns a writer that discards its output, to find out `pagesNeeded`. */
+export function createTrialWriter(): BoltWriter {
+  return new BoltWriter(TRIAL_PAGES, () => {});
+}
+
 /** Writes a bbolt database. */
 export class BoltWriter {
   readonly sizeBytes: number;
@@ -91,7 +100,7 @@ export class BoltWriter {
   readonly #valueBytes = new Uint32Array(ELEMENTS_MAX);
   #leaves: Child[] = [];
 
-  /** @param pageCount at least `pagesFor` of the data to be written */
+  /** @param pageCount at least `pagesNeeded` for the data to be written */
   constructor(pageCount: number, sink: PieceSink) {
     this.#sink = sink;
     this.#pageCount = pageCount;
@@ -145,6 +154,13 @@ export class BoltWriter {
       writePageHeader(value.subarray(BUCKET_HEADER_BYTES), page, 0);
     }
     this.#buckets.set(name, value);
+  }
+
+  /** Returns a page count that is enough for the buckets that have ended. */
+  pagesNeeded(): number {
+    const pageCount = this.#nextPage + 1;
+    // The freelist's size depends on the page count, which includes it.
+    return pageCount + freelistPagesFor(2 * pageCount);
   }
 
   /** Yields the rest of the file: free pages, freelist and root. */

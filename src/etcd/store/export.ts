@@ -4,6 +4,9 @@
  *
  * Data that etcd has no place for is omitted: sessions, tokens, the v2 tree, prefix quotas, rate
  * limits and deny rules. Keys that any role denies are removed from the permissions of every role.
+ *
+ * The database states its size at its start, and etcd's quota counts all of it. So the snapshot is
+ * converted twice, first only to measure it. For an older node, the size is a generous estimate.
  */
 
 import { createHash, type Hash } from 'node:crypto';
@@ -30,7 +33,7 @@ import { addAuthPair, createAuthTable } from '../../kvstore/state/auth-table.ts'
 import { decodeLease } from '../../kvstore/state/lease-table.ts';
 import { decodeState, isStateKey } from '../../kvstore/state/store-state.ts';
 import { sweptRevision } from '../../kvstore/writes/compaction.ts';
-import { BoltWriter, pagesFor } from '../bbolt/writer.ts';
+import { BoltWriter, createTrialWriter, pagesFor } from '../bbolt/writer.ts';
 import { Bucket } from '../database/database.ts';
 import {
   encodeAlarm,
@@ -92,46 +95,51 @@ class DatabaseFormat implements SnapshotFormat {
   sizeBytes = 0;
   /** Size of the database without the trailing checksum. Set by `begin`. */
   databaseBytes = 0;
-  /** True if the export failed because a large range deletion was in progress. */
-  isDeleting = false;
-  /** True if the snapshot has quotas or rate limits, which the database lacks. */
-  dropsQuotas = false;
   readonly #memberIdOf: MemberIdOf;
-  #clusterId = 0n;
   readonly #hash: Hash = createHash('sha256');
-  readonly #pairs = new SnapshotPairs((table, key, value) => this.#handlePair(table, key, value));
-  #writer: BoltWriter | undefined;
+  /** That of the preview, and after `begin` the real one. */
+  #conversion: Conversion | undefined;
   #pieces: Buffer[] = [];
-  /** The bucket being written. */
-  #bucket: string | undefined;
-  readonly #written = new Set<string>();
-  #state: ReturnType<typeof decodeState> | undefined;
-  #alarms: readonly Alarm[] = [];
-  readonly #auth = createAuthTable();
 
   constructor(memberIdOf: MemberIdOf) {
     this.#memberIdOf = memberIdOf;
   }
 
+  /** True if the export failed because a large range deletion was in progress. */
+  get isDeleting(): boolean {
+    return this.#conversion?.isDeleting === true;
+  }
+
+  /** True if the snapshot has quotas or rate limits, which the database lacks. */
+  get dropsQuotas(): boolean {
+    return this.#conversion?.dropsQuotas === true;
+  }
+
+  /** @throws KvorumError as `chunk` does */
+  preview(clusterId: bigint, bytes: Buffer): void {
+    this.#conversion ??= new Conversion(createTrialWriter(), clusterId, this.#memberIdOf);
+    this.#conversion.write(bytes);
+  }
+
   /** @throws KvorumError SnapshotFailed if the node's release is too old */
   begin(clusterId: bigint, sizes: readonly TableSize[]): Buffer[] {
-    this.#clusterId = clusterId;
-    this.#writer = new BoltWriter(pagesFor(dataSizeOf(sizes)), (piece) => this.#pieces.push(piece));
-    this.databaseBytes = this.#writer.sizeBytes;
+    const pageCount = this.#conversion?.finish().pagesNeeded() ?? pagesFor(dataSizeOf(sizes));
+    const writer = new BoltWriter(pageCount, (piece) => this.#pieces.push(piece));
+    this.#conversion = new Conversion(writer, clusterId, this.#memberIdOf);
+    this.databaseBytes = writer.sizeBytes;
     return [];
   }
 
   /** @throws KvorumError if the stream is corrupt; SnapshotFailed while keys are being deleted */
   chunk(bytes: Buffer): Buffer[] {
-    this.#pairs.write(bytes);
+    this.#conversion!.write(bytes);
     return this.#drainPieces();
   }
 
   *end(): Generator<Buffer, void> {
-    this.#pairs.finish();
-    this.#putRest();
+    const writer = this.#conversion!.finish();
     for (const piece of this.#drainPieces()) yield piece;
-    for (const piece of this.#writer!.end()) yield this.#add(piece);
+    for (const piece of writer.end()) yield this.#add(piece);
     this.sizeBytes += 32;
     yield this.#hash.digest();
   }
@@ -146,6 +154,43 @@ class DatabaseFormat implements SnapshotFormat {
     this.#hash.update(piece);
     this.sizeBytes += piece.length;
     return piece;
+  }
+}
+
+/** Converts the chunks of one snapshot into etcd's buckets. */
+class Conversion {
+  isDeleting = false;
+  dropsQuotas = false;
+  readonly #writer: BoltWriter;
+  readonly #clusterId: bigint;
+  readonly #memberIdOf: MemberIdOf;
+  readonly #pairs = new SnapshotPairs((table, key, value) => this.#handlePair(table, key, value));
+  /** The bucket being written. */
+  #bucket: string | undefined;
+  readonly #written = new Set<string>();
+  #state: ReturnType<typeof decodeState> | undefined;
+  #alarms: readonly Alarm[] = [];
+  readonly #auth = createAuthTable();
+
+  constructor(writer: BoltWriter, clusterId: bigint, memberIdOf: MemberIdOf) {
+    this.#writer = writer;
+    this.#clusterId = clusterId;
+    this.#memberIdOf = memberIdOf;
+  }
+
+  write(chunk: Buffer): void {
+    this.#pairs.write(chunk);
+  }
+
+  /** Ends all buckets, and returns their writer. */
+  finish(): BoltWriter {
+    this.#pairs.finish();
+    this.#putUsers();
+    this.#putMembers();
+    this.#putMeta();
+    for (const name of Object.values(Bucket)) if (!this.#written.has(name)) this.#writerFor(name);
+    this.#writer.endBucket(this.#bucket!);
+    return this.#writer;
   }
 
   #handlePair(table: Table, key: Buffer, value: Buffer): void {
@@ -173,20 +218,12 @@ class DatabaseFormat implements SnapshotFormat {
 
   /** Returns the writer for a bucket, ending the previous bucket if it is a different one. */
   #writerFor(name: string): BoltWriter {
-    const writer = this.#writer!;
+    const writer = this.#writer;
     if (this.#bucket === name) return writer;
     if (this.#bucket !== undefined) writer.endBucket(this.#bucket);
     this.#bucket = name;
     this.#written.add(name);
     return writer;
-  }
-
-  #putRest(): void {
-    this.#putUsers();
-    this.#putMembers();
-    this.#putMeta();
-    for (const name of Object.values(Bucket)) if (!this.#written.has(name)) this.#writerFor(name);
-    this.#writer!.endBucket(this.#bucket!);
   }
 
   #putUsers(): void {

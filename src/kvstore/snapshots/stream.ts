@@ -74,6 +74,16 @@ export class SnapshotStream {
     return used === 0 ? undefined : chunk.subarray(0, used);
   }
 
+  /** Starts again at the first chunk. */
+  rewind(): void {
+    this.#table = 0;
+    this.#from = ALL_PAIRS.from;
+    this.#carry = Buffer.alloc(0);
+    this.#pairCount = 0;
+    this.#checksum = 0;
+    this.#isEnded = false;
+  }
+
   /** Releases the view. */
   close(): void {
     if (this.#isClosed) return;

@@ -101,8 +101,8 @@ const HANDLERS: { readonly [Each in DirectRequest as Each['type']]: Handler<Each
     readServer.serveLeaseList(responder, id),
   [FrameType.HashKv]: ({ readServer }, responder, id, { body }) =>
     readServer.serveHash(responder, id, body.revision),
-  [FrameType.SnapshotSave]: ({ member, responder: { connection } }, responder, id) =>
-    serveSnapshot(member, member.background.snapshots, connection, responder, id),
+  [FrameType.SnapshotSave]: ({ member, responder: { connection } }, responder, id, { body }) =>
+    serveSnapshot(member, member.background.snapshots, connection, responder, id, body),
   [FrameType.Defragment]: ({ member: { background, header } }, responder, id, { type }) =>
     void background.defragmenter.request().then(
       (result) => responder.respond(id, { type, body: { ...header(), ...result } }),

@@ -1,6 +1,12 @@
 /** Sends a snapshot to a client that has asked for a backup. */
 
-import { ErrorCode, FrameType, KvorumError, supports } from '../../../include/rpc.ts';
+import {
+  ErrorCode,
+  FrameType,
+  KvorumError,
+  type SnapshotSaveRequest,
+  supports,
+} from '../../../include/rpc.ts';
 import { writeSnapshotChunk, writeSnapshotSizes } from '../../rpc/codecs/snapshot.ts';
 import type { Connection } from '../../rpc/connections/connection.ts';
 import type { MemberLoop } from '../member/options.ts';
@@ -14,6 +20,7 @@ export function serveSnapshot(
   connection: Connection,
   responder: Responder,
   id: number,
+  { hasPreview }: SnapshotSaveRequest,
 ): void {
   const sink: SnapshotSink = {
     isClosed: () => responder.isGone(id),
@@ -33,7 +40,7 @@ export function serveSnapshot(
   const rejectIfCancelled = (): void => {
     if (responder.isGone(id)) responder.reject(id, ErrorCode.Cancelled, undefined);
   };
-  snapshots.stream(sink).then(rejectIfCancelled, (cause: unknown) => {
+  snapshots.stream(sink, hasPreview).then(rejectIfCancelled, (cause: unknown) => {
     if (!(cause instanceof KvorumError)) return connection.close();
     if (cause.code === ErrorCode.SnapshotFailed) {
       log.warn('backup failed', { reason: cause.message });

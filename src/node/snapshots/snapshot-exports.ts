@@ -51,7 +51,7 @@ export type SnapshotSink = {
   readonly isClosed: () => boolean;
   /** Returns the bytes that the client has not read yet. */
   readonly queuedBytes: () => number;
-  /** Receives the table sizes, before the first chunk. */
+  /** Receives the table sizes, after any preview and before the other chunks. */
   readonly sizes: (sizes: readonly TableSize[]) => void;
   /** Receives a chunk and copies it before returning. */
   readonly chunk: (chunk: Buffer) => void;
@@ -102,10 +102,11 @@ export class SnapshotExports {
   /**
    * Streams the state to a client.
    *
+   * @param hasPreview send the same chunks twice, before and after the sizes
    * @throws KvorumError (as rejection) TooManyRequests, and SnapshotFailed when the store was
    * replaced meanwhile or its file grew too far
    */
-  async stream(sink: SnapshotSink): Promise<void> {
+  async stream(sink: SnapshotSink, hasPreview = false): Promise<void> {
     if (this.#streamCount >= SNAPSHOT_STREAMS_MAX) {
       const reason =
         `kvorum: ${SNAPSHOT_STREAMS_MAX} snapshots are already being sent, which is the ` +
@@ -118,7 +119,7 @@ export class SnapshotExports {
         if (sink.isClosed()) return;
         if (!this.#options.isOpen()) throw storeClosed();
         const reader = await this.open(BACKUP_LIMITS);
-        await this.#send(reader, sink).finally(() => reader.close());
+        await this.#send(reader, sink, hasPreview).finally(() => reader.close());
       });
     } finally {
       this.#streamCount -= 1;
@@ -140,13 +141,16 @@ export class SnapshotExports {
     });
   }
 
-  async #send(reader: SnapshotView, sink: SnapshotSink): Promise<void> {
+  async #send(reader: SnapshotView, sink: SnapshotSink, hasPreview: boolean): Promise<void> {
     const { clock, throttle, metrics } = this.#options;
     const beganMs = clock.nowMs();
     let bytes = 0;
     let checksum = 0;
-    const bytesMax = reader.sizes.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
-    sink.sizes(reader.sizes);
+    let isPreview = hasPreview;
+    let previewBytes = 0;
+    const passBytesMax = reader.sizes.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+    const bytesMax = hasPreview ? 2 * passBytesMax : passBytesMax;
+    if (!isPreview) sink.sizes(reader.sizes);
     while (!sink.isClosed()) {
       reader.throwIfAborted();
       if (sink.queuedBytes() >= SNAPSHOT_QUEUED_BYTES) {
@@ -154,17 +158,25 @@ export class SnapshotExports {
         continue;
       }
       const startMs = clock.nowMs();
-      const chunk = this.#next(reader);
+      const chunk = this.#next(reader, isPreview);
+      if (chunk === undefined && isPreview) {
+        isPreview = false;
+        sink.sizes(reader.sizes);
+        continue;
+      }
       if (chunk === undefined) {
         metrics.backups.observe((clock.nowMs() - beganMs) / 1_000);
         return sink.end({ bytes, crc32: checksum }, reader.revision);
       }
-      bytes += chunk.length;
-      checksum = crc32(chunk, checksum);
+      if (isPreview) previewBytes += chunk.length;
+      else {
+        bytes += chunk.length;
+        checksum = crc32(chunk, checksum);
+      }
       sink.chunk(chunk);
       const nowMs = clock.nowMs();
       const tookMs = nowMs - startMs;
-      const dueMs = beganMs + TARGET_DURATION_MS * (bytes / bytesMax);
+      const dueMs = beganMs + TARGET_DURATION_MS * ((previewBytes + bytes) / bytesMax);
       const untilDueMs = reader.isUnderPressure ? 0 : dueMs - nowMs;
       const pauseMs = Math.max(
         PAUSE_FACTOR_MIN * tookMs,
@@ -174,9 +186,9 @@ export class SnapshotExports {
     }
   }
 
-  #next(reader: SnapshotView): Buffer | undefined {
+  #next(reader: SnapshotView, rewinds: boolean): Buffer | undefined {
     if (!this.#options.isOpen()) throw storeClosed();
-    return reader.next();
+    return reader.next(rewinds);
   }
 }
 

@@ -105,14 +105,17 @@ export class SnapshotView {
   /**
    * Returns the next chunk, which the next call overwrites, or undefined after the last.
    *
+   * @param rewinds after the last chunk, stay open and start again
    * @throws KvorumError SnapshotFailed if the snapshot was aborted
    */
-  next(): Buffer | undefined {
+  next(rewinds = false): Buffer | undefined {
     this.throwIfAborted();
     const chunk = this.#reader.next(this.#buffer);
     this.#progressMs = this.#clock.nowMs();
-    if (chunk === undefined) this.close();
-    return chunk;
+    if (chunk !== undefined) return chunk;
+    if (rewinds) this.#reader.rewind();
+    else this.close();
+    return undefined;
   }
 
   /** Releases the read transaction. May be called more than once. */

@@ -52,7 +52,7 @@ import {
   txnKeys,
 } from './request-columns.ts';
 import * as session from './session.ts';
-import { SNAPSHOT_TOTALS } from './snapshot.ts';
+import { SNAPSHOT_SAVE, SNAPSHOT_TOTALS } from './snapshot.ts';
 import { OBSERVE_REPLY, STANDING_REPLY, STATUS_REPLY } from './status.ts';
 import { putTxnRequest, readTxnRequest } from './txn.ts';
 import { putV2Write, readV2Write, V2_READ, V2_WAIT } from './v2.ts';
@@ -471,7 +471,7 @@ export const REQUESTS = {
     audit: { name: 'defrag', isChange: false },
   },
   [FrameType.SnapshotSave]: {
-    request: undefined,
+    request: SNAPSHOT_SAVE,
     reply: withHeader(SNAPSHOT_TOTALS),
     ...NODE_REQUEST,
     admission: 'current-store',

@@ -5,7 +5,7 @@
 
 import type { TableSize } from '../../../include/kvstore.ts';
 import type { SnapshotMeta } from '../../../include/node.ts';
-import { FrameType } from '../../../include/rpc.ts';
+import { FrameType, type SnapshotSaveRequest } from '../../../include/rpc.ts';
 import * as f from './fields.ts';
 import { decoderOf, NO_BODY, writerOf } from './frame-codec.ts';
 import { configuration } from './member.ts';
@@ -15,6 +15,12 @@ export const SNAPSHOT_BEGIN = f.record({
   term: f.u64('term', 'Of that entry'),
   configuration: configuration('At that index'),
 });
+
+export const SNAPSHOT_SAVE: f.Field<SnapshotSaveRequest> = f.trailingFlags(
+  ['hasPreview'],
+  'modes',
+  'Absent if 0. 1: send a preview first, for a node of version 12 or later',
+);
 
 export const SNAPSHOT_TOTALS = f.record({
   bytes: f.u64('bytes', 'The total size of all chunks'),

@@ -40,11 +40,18 @@ export function databaseOf(buckets: Buckets, morePages = 0): Buffer {
 }
 
 /** Exports a store as an etcd snapshot: the database followed by its checksum. */
-export async function savedFor(store: Store, clock: Clock = new ManualClock()): Promise<Buffer> {
+export async function savedFor(
+  store: Store,
+  clock: Clock = new ManualClock(),
+  hasPreview = true,
+): Promise<Buffer> {
   const pieces: Buffer[] = [];
   await saveDatabase(clock, memberIdOf, async (format) => {
     const reader = await store.exportSnapshot();
     try {
+      for (let chunk = reader.next(); hasPreview && chunk !== undefined; chunk = reader.next())
+        format.preview(9n, chunk);
+      reader.rewind();
       pieces.push(...format.begin(9n, reader.sizes));
       for (let chunk = reader.next(); chunk !== undefined; chunk = reader.next()) {
         const cut = chunk.length >>> 1;

@@ -272,7 +272,9 @@ const requests: Sample<unknown>[] = [
     version: random.below(8),
   })),
   request('COPY', FrameType.Copy, drawCopy),
-  request('SNAPSHOT_SAVE', FrameType.SnapshotSave, nothing),
+  request('SNAPSHOT_SAVE', FrameType.SnapshotSave, (random) =>
+    drawFlag(random) ? { hasPreview: true } : {},
+  ),
   request('HASH_KV', FrameType.HashKv, (random) => ({ revision: drawSigned(random) })),
   request('MEMBER_LIST', FrameType.MemberList, (random) => ({ serializable: drawFlag(random) })),
   request('MEMBER_CHANGE', FrameType.MemberChange, (random) => ({

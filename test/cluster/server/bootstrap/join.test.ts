@@ -156,7 +156,7 @@ t.test('a joiner gets no secret, and its other requests are rejected', async (t)
     { type: FrameType.Put, body: putRequest('a', 'b', {}) },
     { type: FrameType.Range, body: rangeRequest('a', {}) },
     { type: FrameType.Status },
-    { type: FrameType.SnapshotSave },
+    { type: FrameType.SnapshotSave, body: {} },
     { type: FrameType.MemberChange, body: changeRequest([{ update: 1, name: 'x' }], {}) },
     { type: FrameType.MemberChange, body: changeRequest([{ remove: 1 }], {}) },
     { type: FrameType.As, principal: CLUSTER, request: list },

@@ -107,7 +107,7 @@ const REFUSED: readonly (readonly [name: string, request: OwnRequest])[] = [
   ['a failure branch that puts a read-only key', txn({ failure: [putOp('a')] })],
   ['a failure branch that reads a write-only key', txn({ failure: [rangeOp('c')] })],
   ['a compaction', { type: FrameType.Compact, body: { revision: 1, physical: false } }],
-  ['a snapshot', { type: FrameType.SnapshotSave }],
+  ['a snapshot', { type: FrameType.SnapshotSave, body: {} }],
   ['a defragmentation', { type: FrameType.Defragment }],
   ['a hash', { type: FrameType.HashKv, body: { revision: 0 } }],
   ['a leadership transfer', { type: FrameType.MoveLeader, body: { target: 1 } }],

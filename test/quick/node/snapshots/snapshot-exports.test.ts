@@ -49,6 +49,7 @@ function createExports(chunkMs = 0, sizeBytes = 1_000) {
           clock.advance(chunkMs);
           return Buffer.alloc(1_000);
         },
+        rewind: () => {},
         close: () => {
           state.closedCount += 1;
         },

@@ -300,7 +300,10 @@ export const CASES: readonly {
   [FrameType.MoveLeader, { 'to itself': of({ target: 0 }) }],
   [FrameType.HashKv, { all: of({ revision: 0 }) }],
   // SNAPSHOT_CHUNK_BYTES.
-  [FrameType.SnapshotSave, { all: allow(2, plain) }],
+  [
+    FrameType.SnapshotSave,
+    { all: allow(2, of({})), previewed: allow(2, of({ hasPreview: true })) },
+  ],
   [
     FrameType.Compact,
     { all: { body: ({ member }) => ({ revision: member.store.revision(), physical: true }) } },
