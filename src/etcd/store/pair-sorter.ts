@@ -1,13 +1,14 @@
 /**
  * An external merge sort for pairs, in bounded memory. Each full buffer is sorted and written to a
- * file as a run, and the runs are merged at the end.
+ * file as a run, and the runs are merged at the end. Each file is unlinked at once, so a process
+ * that is killed leaves none behind.
  *
  *   pair   pair size u32 | key size u32 | key | rest
  *
  * Pairs with equal keys are ordered by `rest`.
  */
 
-import { closeSync, openSync, readSync, rmSync, writeFileSync } from 'node:fs';
+import { closeSync, openSync, readSync, unlinkSync, writeFileSync } from 'node:fs';
 import { compareBytes } from '../../kvstore/map/slabs.ts';
 import { readWord, SORTED_ENTRIES_MAX, sortEntries } from '../../kvstore/map/sort-entries.ts';
 
@@ -29,7 +30,7 @@ export class PairSorter {
   #used = 0;
   readonly #runs: number[] = [];
 
-  /** @param path path prefix of the temporary run files, to which a number is appended */
+  /** @param path an unused path, at which each run's file is created */
   constructor(path: string, runBytes = RUN_BYTES) {
     this.#path = path;
     this.#runBytes = runBytes;
@@ -68,12 +69,9 @@ export class PairSorter {
     }
   }
 
-  /** Deletes the temporary files. */
+  /** Frees the temporary files. */
   close(): void {
-    for (const [slot, run] of this.#runs.entries()) {
-      closeSync(run);
-      rmSync(`${this.#path}-${slot}`, { force: true });
-    }
+    for (const run of this.#runs) closeSync(run);
     this.#runs.length = 0;
     this.bytes = Buffer.alloc(0);
   }
@@ -88,8 +86,9 @@ export class PairSorter {
       this.bytes = bytes;
       if (this.#used + pairBytes <= larger) return;
     }
-    const run = openSync(`${this.#path}-${this.#runs.length}`, 'wx+', 0o600);
+    const run = openSync(this.#path, 'wx+', 0o600);
     this.#runs.push(run);
+    unlinkSync(this.#path);
     const next = readBuffered(this.bytes, this.#sorted());
     const out = Buffer.allocUnsafe(Math.max(READ_BYTES, pairBytes));
     let used = 0;

@@ -27,12 +27,11 @@ t.test('pairs are sorted by key, then by their remaining bytes', async (t) => {
       sorter.put(Buffer.from(key), Buffer.from(rest));
       expected.push(`${key}\0${rest}`);
     }
-    const hasSpilt = readdirSync(directory).length > 0;
-    t.equal(hasSpilt, runBytes === 64 * 1024 && count !== 0);
+    t.ok(sorter.bytes.length <= runBytes, 'the rest is on disk');
+    t.strictSame(readdirSync(directory), [], 'a kill would leave no file');
     const found = Array.from(sorter.pairs(), ({ key, rest }) => `${key}\0${rest}`);
     t.ok(found.join('\n') === expected.sort().join('\n'), `${found.length} pairs`);
     sorter.close();
-    t.strictSame(readdirSync(directory), []);
   }
 });
 
