@@ -33,7 +33,11 @@ export const CopyAction = {
   Promote: 7,
 } as const;
 
-/** The most changes in one Replay. A larger revision needs ReplayTxn, which deletes in steps. */
+/**
+ * The most changes in an ordinary Replay. A larger revision goes into ReplayTxn, which deletes in
+ * steps. If no transaction can reproduce it, a Replay may be as large as a request, at the price of
+ * one long step on a cluster that serves no writers yet.
+ */
 export const COPY_CHANGES_MAX = 128;
 
 /** A key as a revision of the source left it. Version 0 means that the key was deleted. */

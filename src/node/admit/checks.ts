@@ -4,7 +4,7 @@
  * is served, because they may change while it waits.
  */
 
-import { CLUSTER } from '../../../include/kvstore.ts';
+import { CLUSTER, COPY_CHANGES_MAX, CopyAction } from '../../../include/kvstore.ts';
 import { LIMITS } from '../../../include/limits.ts';
 import { APPLY_BACKLOG_MAX, READS_WAITING_MAX, Role } from '../../../include/node.ts';
 import {
@@ -89,6 +89,11 @@ function checkVersion(
   if (options.limits !== LIMITS && !versions.admitsFeature('larger-requests')) {
     const rejection = checkRequest(command);
     if (rejection !== 0) return rejection;
+  }
+  const write = command.type === FrameType.Once ? command.command : command;
+  if (write.type === FrameType.Copy && write.body.action === CopyAction.Replay) {
+    const isLarge = write.body.changes.length > COPY_CHANGES_MAX;
+    if (isLarge && !versions.admitsFeature('large-replays')) return ErrorCode.TooManyOperations;
   }
   return command.type === FrameType.Downgrade ? versions.checkDowngrade(command.body) : 0;
 }

@@ -40,7 +40,7 @@ const OPERATION = f.variant<CopyOperation, 'action'>('action', {
       after: AFTER,
       revision: REVISION,
       isCompacted: f.flag('is compacted', 'Allow gaps, and compact to this revision'),
-      changes: f.list('changes', CHANGE, `At most ${COPY_CHANGES_MAX}`, f.atMost(COPY_CHANGES_MAX)),
+      changes: f.list('changes', CHANGE, `At most ${COPY_CHANGES_MAX} before cluster version 12`),
     },
   ],
   [CopyAction.ReplayTxn]: ['Replay a larger revision', { after: AFTER, txn: TXN }],

@@ -12,9 +12,10 @@ import { hasCode } from '../../../base/errors.ts';
 import type { CommandClient } from '../../../client/command-client.ts';
 import { txnRequest } from '../../../client/requests/transactions.ts';
 import { CommandError, ExitCode } from '../../line/errors.ts';
+import { continuesVersions, withoutAbsentKeys } from './compacted-revision.ts';
 import { createKvorumSide, operationOf } from './kvorum-side.ts';
-import { replayOf, tooManyWrites } from './replay.ts';
-import { cannotFollow, numberOf, type Revision, sizeOf, type Writer } from './side.ts';
+import { replayOf } from './replay.ts';
+import { numberOf, type Revision, sizeOf, type Writer } from './side.ts';
 
 /** Bytes of revisions in flight, unless a single one is larger. */
 const IN_FLIGHT_BYTES_MAX = 512 * 1024;
@@ -99,18 +100,27 @@ export class CopyWriter implements Writer {
     return this.#send({ action: CopyAction.Promote, revision, keyCount });
   }
 
+  /** Prefers a transaction, which is short for adjacent deletions, and is applied in steps. */
   async #writeLarge(events: Revision): Promise<void> {
-    const after = numberOf(events) - 1;
+    const [client, revision] = [this.#client, numberOf(events)];
+    const side = createKvorumSide(client);
+    // An attempt without a response may have applied it.
+    this.revision = await side.revision();
+    if (this.revision >= revision) return;
+    const [after, isCompacted] = [revision - 1, revision <= this.compactedUpTo];
     await this.skipTo(after);
-    const side = createKvorumSide(this.#client);
-    const writes = await replayOf(events, side.countKeys, TXN_OPS_MAX);
+    const left = isCompacted ? await withoutAbsentKeys(client, events) : events;
+    const isLarge = left.length > COPY_CHANGES_MAX;
+    const isOrdinary = isLarge && (!isCompacted || (await continuesVersions(client, left)));
+    const writes = isOrdinary ? await replayOf(left, side.countKeys, TXN_OPS_MAX) : undefined;
     if (writes !== undefined) {
       const txn = txnRequest({ then: writes.map(operationOf) });
       return this.#send({ action: CopyAction.ReplayTxn, after, txn });
     }
-    // Deletions cannot be merged either if an attempt without a response has applied them.
-    this.revision = await side.revision();
-    if (this.revision === after) throw cannotFollow(tooManyWrites(after + 1, TXN_OPS_MAX));
+    if (isLarge && !supports((await client.status()).protocolVersion, 'large-replays'))
+      throw needsUpgrade();
+    const changes = left.map(({ kv }) => kv);
+    return this.#send({ action: CopyAction.Replay, after, revision, isCompacted, changes });
   }
 
   async #send(operation: CopyOperation): Promise<void> {
@@ -118,10 +128,16 @@ export class CopyWriter implements Writer {
       const { revision } = await this.#client.copy({ ...operation, epoch: this.#epoch });
       this.revision = Math.max(this.revision, revision);
     } catch (error) {
+      if (hasCode(error, ErrorCode.TooManyOperations)) throw needsUpgrade();
       if (!hasCode(error, ErrorCode.RequestTooLarge) && !hasCode(error, ErrorCode.FrameTooLong))
         throw error;
       const remedy = 'raise --max-request-bytes on the copy and KVORUM_MAX_REQUEST_BYTES here';
       throw new CommandError(ExitCode.Error, `a revision of the source is too large: ${remedy}`);
     }
   }
+}
+
+function needsUpgrade(): CommandError {
+  const what = 'a revision of the source changes too many keys for a member of release 0.8';
+  return new CommandError(ExitCode.Error, `${what}: upgrade the copy, and run migrate again`);
 }

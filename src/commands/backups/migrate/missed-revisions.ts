@@ -39,13 +39,17 @@ async function* withDeletions(
   vanished: readonly Buffer[],
 ): AsyncGenerator<Revision> {
   let [next, doneCount] = [after + 1, 0];
-  // A large revision is replayed without its metadata, so the bulk goes where nothing is stored.
-  let emptyCount = image.compactRevision - after;
-  for await (const stored of vanished.length > 0 ? storedRevisions(image, after) : [])
-    if (numberOf(stored) <= image.compactRevision) emptyCount -= 1;
+  // Stored revisions take deletions while they stay small. The empty ones share the rest.
+  let [emptyCount, spareCount] = [image.compactRevision - after, 0];
+  const spareOf = (stored: Revision): number => Math.max(0, COPY_CHANGES_MAX - stored.length);
+  for await (const stored of vanished.length > 0 ? storedRevisions(image, after) : []) {
+    if (numberOf(stored) > image.compactRevision) break;
+    emptyCount -= 1;
+    spareCount += spareOf(stored);
+  }
   /** Takes the deletions for the revision `next`. The last compacted revision takes the rest. */
   const deletions = (wanted: number): WatchEvent[] => {
-    const end = next === image.compactRevision ? undefined : doneCount + Math.max(0, wanted);
+    const end = next === image.compactRevision ? undefined : doneCount + wanted;
     const keys = vanished.slice(doneCount, end);
     doneCount += keys.length;
     const pair = { ...DELETED, modRevision: next };
@@ -54,7 +58,7 @@ async function* withDeletions(
   /** Uses the revisions before `end` of which nothing is left. */
   function* fillBefore(end: number): Generator<Revision> {
     for (; next < end && doneCount < vanished.length; next += 1) {
-      const share = Math.ceil((vanished.length - doneCount) / emptyCount);
+      const share = Math.ceil((vanished.length - doneCount - spareCount) / emptyCount);
       emptyCount -= 1;
       yield deletions(Math.max(COPY_CHANGES_MAX, share));
     }
@@ -62,7 +66,8 @@ async function* withDeletions(
   }
   for await (const stored of storedRevisions(image, after)) {
     yield* fillBefore(numberOf(stored));
-    yield [...stored, ...deletions(COPY_CHANGES_MAX - stored.length)];
+    yield [...stored, ...deletions(spareOf(stored))];
+    spareCount -= spareOf(stored);
     next += 1;
   }
   yield* fillBefore(image.compactRevision + 1);

@@ -18,11 +18,6 @@ export function replayWritesMax(operationsMax: number): number {
   return Math.max(operationsMax, (operationsMax >> 1) ** 2);
 }
 
-/** Describes a revision for which `replayOf` finds no writes. */
-export function tooManyWrites(revision: number, operationsMax: number): string {
-  return `revision ${revision} exceeds the limit of ${replayWritesMax(operationsMax)} writes`;
-}
-
 /**
  * Returns the writes that reproduce a revision. The destination must be in the state that the
  * source had just before that revision.

@@ -11,7 +11,7 @@ import { ERRORS, ErrorCode } from '../../../../include/errors.ts';
 import { EventKind, TXN_OPS_MAX } from '../../../../include/kvstore.ts';
 import { messageOf } from '../../../base/errors.ts';
 import { CommandError, ExitCode } from '../../line/errors.ts';
-import { replayOf, tooManyWrites } from './replay.ts';
+import { replayOf, replayWritesMax } from './replay.ts';
 import {
   cannotFollow,
   type Guard,
@@ -107,7 +107,8 @@ export class RevisionWriter implements Writer {
   async #writesOf(events: Revision): Promise<readonly Write[]> {
     const writes = await replayOf(events, this.#side.countKeys, this.#operationsMax);
     if (writes !== undefined) return writes;
-    const what = tooManyWrites(numberOf(events), this.#operationsMax);
+    const writesMax = replayWritesMax(this.#operationsMax);
+    const what = `revision ${numberOf(events)} exceeds the limit of ${writesMax} writes`;
     if (this.#operationsMax === TXN_OPS_MAX) throw cannotFollow(what);
     const remedy = 'raise --max-txn-ops on the destination, and run migrate again';
     throw new CommandError(ExitCode.Error, `${what}: ${remedy}`);
