@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import t, { type Test } from 'tap';
 import type { OperatorClient } from '../../include/client.ts';
-import { CopyAction, DowngradeAction } from '../../include/kvstore.ts';
+import { CopyAction, DowngradeAction, EventKind } from '../../include/kvstore.ts';
 import { ErrorCode } from '../../include/rpc.ts';
 import { createRandom } from '../../src/base/random.ts';
 import { CopyWriter, claimCopy } from '../../src/commands/backups/migrate/copy.ts';
@@ -22,7 +22,7 @@ import { Child } from '../support/child.ts';
 import { createCluster, runCommand } from '../support/cluster/processes.ts';
 import { connectEtcd, put, remove } from '../support/conformance/etcd-writes.ts';
 import { etcdctl, PATIENT } from '../support/conformance/etcdctl.ts';
-import { startEtcd } from '../support/conformance/servers.ts';
+import { startAsEtcd, startEtcd } from '../support/conformance/servers.ts';
 import { COMMAND } from '../support/program.ts';
 import { skipFileWithout } from '../support/requirements.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
@@ -157,6 +157,90 @@ t.test('a compacted clean-up does not cost a later put its version', async (t) =
   t.match(await client.get('a'), { version: 3 });
 });
 
+/** Puts the keys `key/N` for N from `start` up to `end`, in transactions of `length` operations. */
+async function putKeys(etcd: Side, [start, end, step = 1]: number[], lease = 0n, length = 128) {
+  const slots = Array.from({ length: (end - start) / step }, (_, slot) => start + slot * step);
+  while (slots.length > 0)
+    await etcd.write(slots.splice(0, length).map((slot) => put(`key/${1e5 + slot}`, '', lease)));
+}
+
+/** What happens in etcd after the copy has received 10,000 keys, every second one with lease 7. */
+const LARGE_CHANGES: Record<string, (etcd: Side) => Promise<unknown>> = {
+  'a lease of scattered keys ends': (etcd) => etcd.revokeLease(7n),
+  'a prefix is deleted and half of it returns': async (etcd) => {
+    await etcd.write([remove('key/', 'key0')]);
+    await putKeys(etcd, [0, 10_000, 2]);
+  },
+  'a deletion shares its revision with the second put of a key': async (etcd) => {
+    await etcd.write([put('a', '2'), put('b', '1')]);
+    await etcd.write([put('a', '3'), remove('key/', 'key0')]);
+  },
+  'a large transaction is repeated': async (etcd) => {
+    for (let count = 0; count < 2; count += 1) await putKeys(etcd, [0, 300], 0n, 300);
+  },
+};
+for (const [name, change] of Object.entries(LARGE_CHANGES)) {
+  for (const isCompacted of [false, true]) {
+    t.test(`a copy catches up after ${name}${isCompacted ? ', compacted' : ''}`, async (t) => {
+      const { etcd, member, migrate } = await startPair(t, ['--max-txn-ops=300']);
+      await etcd.grantLease(7n, 600);
+      for (const start of [0, 1]) await putKeys(etcd, [start, 10_000 + start, 2], start ? 7n : 0n);
+      await migrate('--until-equal');
+      await change(etcd);
+      const revision = await etcd.revision();
+      if (isCompacted) await member.call(KVService.Compact, { revision, physical: true });
+      t.match(await migrate('--until-equal'), { code: 0, output: `equal at revision ${revision}` });
+    });
+  }
+}
+
+t.test('a compacted deletion of keys that the copy never had spares its others', async (t) => {
+  const { client, etcd, migrate } = await startPair(t);
+  await putKeys(etcd, [0, 200]);
+  await etcd.write([remove('key/100050')]);
+  await migrate('--until-equal');
+  const copy = new CopyWriter(client, (await claimCopy(client, CopyAction.Claim))!);
+  copy.compactedUpTo = copy.revision + 2;
+  // From 3.5.18 on, etcd keeps the deletions of the revision that it has compacted to.
+  const deleted = { value: Buffer.alloc(0), createRevision: 0, version: 0, lease: 0n };
+  const events = Array.from({ length: 200 }, (_, slot) => ({
+    kind: EventKind.Delete,
+    kv: { ...deleted, key: Buffer.from(`key/${1e5 + slot}`), modRevision: copy.compactedUpTo },
+  }));
+  await copy.write([events.toSpliced(100, 1)]);
+  const { kvs } = await client.range('key/', { prefix: true });
+  t.strictSame(
+    kvs.map(({ key }) => `${key}`),
+    ['key/100100'],
+  );
+});
+
+/** Returns a migration from `source` to a copy. */
+async function migrationOf(t: Test, source: Side, client: OperatorClient): Promise<Migration> {
+  const sink = new PassThrough().resume();
+  const streams = { input: new PassThrough(), output: sink, errorOutput: sink };
+  const task = new Task(createTerminal(streams, {}), new AbortController().signal, true);
+  t.teardown(() => task.stop());
+  const copy = new CopyWriter(client, (await claimCopy(client, CopyAction.Claim))!);
+  return new Migration(task, source, createKvorumSide(client), copy);
+}
+
+t.test('a watch response that is too large leads to a snapshot, however often', async (t) => {
+  const { client, etcd } = await startPair(t);
+  let watchCount = 0;
+  const changes: Side['changes'] = (start, signal) => {
+    watchCount += 1;
+    return etcd.changes(start, signal, 1_000);
+  };
+  const migration = await migrationOf(t, { ...etcd, changes }, client);
+  await migration.begin();
+  for (let round = 1; round <= 5; round += 1) {
+    await etcd.write([put('a', 'x'.repeat(2_000))]);
+    await migration.catchUp();
+    t.match([watchCount, await client.get('a')], [round + 1, { version: round + 1 }]);
+  }
+});
+
 t.test('no watch starts far behind, and no failed request is repeated', async (t) => {
   const { client, etcd } = await startPair(t);
   const calls: string[] = [];
@@ -172,14 +256,7 @@ t.test('no watch starts far behind, and no failed request is repeated', async (t
       return isBroken ? Promise.reject(new UnavailableError('lost')) : etcd.snapshot(onChunk);
     },
   };
-  const sink = new PassThrough().resume();
-  const terminal = createTerminal(
-    { input: new PassThrough(), output: sink, errorOutput: sink },
-    {},
-  );
-  const task = new Task(terminal, new AbortController().signal, true);
-  const copy = new CopyWriter(client, (await claimCopy(client, CopyAction.Claim))!);
-  const migration = new Migration(task, source, createKvorumSide(client), copy);
+  const migration = await migrationOf(t, source, client);
   await etcd.write([put('a', '')]);
   await migration.begin();
   t.strictSame(calls.splice(0), ['watch 4', 'snapshot']);
@@ -257,4 +334,74 @@ t.test('the hashes of the offline method agree, also after a compaction and a wr
     t.match(await run(`snapshot hashkv ${file}.own --rev 6`), { code: 0, output });
     t.match(output, /^\d+/);
   }
+});
+
+t.test('a cutover to a copy that is nearly full is refused, with the quota to set', async (t) => {
+  const { cluster, client, endpoint, etcd, start, run, migrate } = await startPair(
+    t,
+    [],
+    ['--quota-bytes=1MiB'],
+  );
+  await putKeys(etcd, [0, 10_000]);
+  const follower = start(`migrate --from ${endpoint}`);
+  await follower.printed('equal at revision');
+  await follower.stop('SIGINT');
+  t.match(follower.errorOutput, /Warning: kvorum uses .* of its quota of 1.0 MB/);
+  const { code, errorOutput } = await migrate('--cutover');
+  t.equal(code, 1);
+  await t.resolves(etcd.write([put('a', '2')]), 'etcd is not fenced');
+  await until(async () => (await client.status()).alarms.length > 0, { pause: nextPoll });
+  await cluster.kill(0);
+  await cluster.start(0, [`--quota-bytes=${/--quota-backend-bytes (\d+)/.exec(errorOutput)![1]}`]);
+  t.match(await migrate('--cutover'), { code: 1, errorOutput: 'kvorum has a NOSPACE alarm' });
+  await run('alarm disarm');
+  t.match(await migrate('--cutover'), { code: 0 });
+  await t.resolves(client.put('a', '3'));
+});
+
+t.test('a copy that offers clients less than etcd does is warned of', async (t) => {
+  const endpoint = await startEtcd(t, ['--bcrypt-cost=4', '--enable-v2']);
+  const file = join(temporaryDirectory(t), 'etcd.db');
+  for (const line of [
+    'user add root:secret',
+    'user grant-role root root',
+    'auth enable',
+    `--user=root:secret snapshot save ${file}`,
+  ])
+    await etcdctl(endpoint, [...PATIENT, ...line.split(' ')]);
+  const warningsWith = async (flags: readonly string[]): Promise<string[]> => {
+    const directory = temporaryDirectory(t);
+    await runCommand(['snapshot', 'restore', file, '--copy', '--name=default', '--data-dir=data'], {
+      cwd: directory,
+    });
+    const copy = await startAsEtcd(t, directory, flags);
+    const logins = ['--user=root:secret', '--etcd-user=root:secret', '--discard-v2-keys'];
+    const { code, errorOutput } = await runCommand([
+      'migrate',
+      '--from',
+      endpoint,
+      '--endpoints',
+      copy.endpoint,
+      '--cutover',
+      ...logins,
+    ]);
+    t.equal(code, 0, errorOutput);
+    await etcdctl(endpoint, [...PATIENT, '--user=root:secret', 'alarm', 'disarm']);
+    return errorOutput.match(/^Warning: .*/gm) ?? [];
+  };
+  t.match(await warningsWith(['--enable-grpc-gateway=false']), [
+    /the member list without a valid login.*--public-member-list/,
+    /as JSON.*--enable-grpc-gateway/,
+    /the v2 API.*--enable-v2/,
+  ]);
+  t.strictSame(await warningsWith(['--public-member-list', '--enable-v2']), []);
+});
+
+t.test('a comparison keeps the exit codes of release 0.7', async (t) => {
+  const { cluster, endpoint, run, migrate } = await startPair(t);
+  t.match(await run(`migrate --from http://${endpoint} --verify --etcd-cacert /missing`), {
+    code: 0,
+  });
+  await cluster.kill(0);
+  t.match(await migrate('--verify --command-timeout 1s'), { code: 2 });
 });

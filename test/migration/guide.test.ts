@@ -1,9 +1,12 @@
 /** Follows the migration guide to kvorum and back, under clients that are never restarted. */
 
 import { randomBytes } from 'node:crypto';
+import { readdirSync } from 'node:fs';
 import t, { type Test } from 'tap';
 import { createEtcdSide } from '../../src/commands/backups/migrate/etcd-side.ts';
+import { MaintenanceService } from '../../src/etcd/schema/maintenance.ts';
 import { type ApiServer, startApiServer } from '../support/conformance/api-server.ts';
+import { put } from '../support/conformance/etcd-writes.ts';
 import { lostOf, startWriter, storedBelow } from '../support/migration/ledger.ts';
 import { startLockHolder } from '../support/migration/lock-holder.ts';
 import { guideBlock, HOSTS, Site, type Unit } from '../support/migration/site.ts';
@@ -15,6 +18,8 @@ skipFile(needsAll({ root: process.getuid?.() === 0 }));
 t.setTimeout(1_500_000);
 
 const NAMESPACE = '/api/v1/namespaces/default';
+
+const QUOTA_BYTES = 16 * 1024 * 1024;
 
 type Item = { metadata: { name: string; resourceVersion: string }; data: object };
 
@@ -29,7 +34,7 @@ async function moveAndReturn(t: Test, site: Site, settle: (unit: Unit) => Promis
   const oldId = await clusterId();
   t.match(await site.startCopy(), 'read-only copy');
   await settle('etcd');
-  await site.follow(() => settle('kvorum-copy'));
+  t.notMatch(await site.follow(() => settle('kvorum-copy')), 'Warning');
   const cutover = site.spawn(guideBlock('--cutover'));
   await cutover.printed('fencing etcd');
   const survivors = HOSTS.filter((host) => site.process('etcd', host).isRunning);
@@ -41,8 +46,16 @@ async function moveAndReturn(t: Test, site: Site, settle: (unit: Unit) => Promis
   await t.rejects(abort, /kvorum itself serves/);
   const members = await site.run('etcdctl --endpoints $ETCD $TLS member list');
   for (const url of site.urls('etcd')) t.match(members, url, "kvorum advertises etcd's address");
+  site.prepareWayBack();
   await site.run(guideBlock('back.db'));
   await settle('etcd');
+  await site.run(guideBlock('rm back.db'));
+  const files = readdirSync(site.directory, { recursive: true, encoding: 'utf8' });
+  t.strictSame(
+    files.filter((name) => name.endsWith('.db')),
+    [],
+    'no snapshot is left behind',
+  );
   t.not(await clusterId(), oldId, 'a member with its old data could not rejoin');
 }
 
@@ -66,15 +79,34 @@ async function storeSecrets(api: ApiServer): Promise<Map<string, object>> {
   return secrets;
 }
 
+/** Fills a share of etcd's quota with small keys, for which kvorum needs the most space. */
+async function fillQuota(site: Site, share: number): Promise<void> {
+  const channel = site.channel('etcd');
+  const sizeOf = async () => (await channel.member().call(MaintenanceService.Status)).dbSize;
+  for (let batch = 1_000; (await sizeOf()) < share * QUOTA_BYTES; batch += 1) {
+    const prefix = `services/production/eu-west-1/payments/instances/${batch}-`;
+    const writes = Array.from({ length: 100 }, (_, slot) => put(prefix + slot, 'x'.repeat(30)));
+    await createEtcdSide(channel).write(writes);
+  }
+}
+
+function poll<T>(probe: () => Promise<T>, what: string) {
+  return until(() => probe().catch(() => undefined), { pause: nextPoll, what });
+}
+
+/** Waits until a unit has compacted its current revision. */
+async function untilCompacted(site: Site, unit: Unit): Promise<void> {
+  const side = createEtcdSide(site.channel(unit));
+  const revision = await poll(side.revision, `a read in ${unit}`);
+  await poll(() => side.isCompacted(revision), `a compaction in ${unit}`);
+}
+
 /** Waits until a unit has compacted its current revision, and ended one of its current leases. */
 async function untilMaintained(site: Site, unit: Unit): Promise<void> {
   const side = createEtcdSide(site.channel(unit));
-  const poll = <T>(probe: () => Promise<T>, what: string) =>
-    until(() => probe().catch(() => undefined), { pause: nextPoll, what: `${what} in ${unit}` });
-  const revision = await poll(side.revision, 'a read');
-  const leases = new Set(await poll(side.leases, 'the leases'));
-  await poll(() => side.isCompacted(revision), 'a compaction');
-  await poll(async () => !leases.isSubsetOf(new Set(await side.leases())), 'an expiry');
+  const leases = new Set(await poll(side.leases, `the leases in ${unit}`));
+  await untilCompacted(site, unit);
+  await poll(async () => !leases.isSubsetOf(new Set(await side.leases())), `an expiry in ${unit}`);
 }
 
 t.test(
@@ -86,7 +118,7 @@ t.test(
     const api = await startApiServer(t, [], {
       ...{ 'etcd-servers': site.urls('etcd').join(), 'etcd-cafile': caFile },
       ...{ 'etcd-certfile': certFile, 'etcd-keyfile': keyFile },
-      ...{ 'etcd-compaction-interval': '15s', 'event-ttl': '5s' },
+      ...{ 'etcd-compaction-interval': '15s', 'event-ttl': '15s' },
     });
     const secrets = await storeSecrets(api);
     const watched: string[] = [];
@@ -125,8 +157,15 @@ t.test(
   },
 );
 
-t.test('a Go client keeps its lock and its permissions', needs('go'), async (t) => {
-  const site = await Site.start(t, { etcdMemoryMib: 768 });
+t.test('a Go client keeps its lock and its permissions on a tuned etcd', needs('go'), async (t) => {
+  const compaction = '--auto-compaction-retention=20s';
+  const site = await Site.start(t, {
+    etcdMemoryMib: 768,
+    walDirectory: 'etcd-wal',
+    etcdFlags: [compaction, `--quota-backend-bytes=${QUOTA_BYTES}`],
+    kvorumFlags: [compaction, `--quota-backend-bytes=${2 * QUOTA_BYTES}`, '--public-member-list'],
+  });
+  await fillQuota(site, 0.75);
   const etcdctl = 'etcdctl --endpoints $ETCD $TLS --command-timeout 60s';
   for (const line of [
     ...['user add root:secret', 'user grant-role root root', 'user add app:secret', 'role add app'],
@@ -140,6 +179,7 @@ t.test('a Go client keeps its lock and its permissions', needs('go'), async (t) 
   const holder = await startLockHolder(t, site, ['app', 'secret']);
   await moveAndReturn(t, site, async (unit) => {
     await holder.progress();
+    await untilCompacted(site, unit);
     await t.rejects(
       site.run(`${etcdctl} --user app:secret put other 1`),
       /permission denied/,
@@ -151,4 +191,24 @@ t.test('a Go client keeps its lock and its permissions', needs('go'), async (t) 
   t.strictSame(lostOf(writes, stored), [], `${writes.length} writes are kept`);
   t.equal(events.join(), stored.slice(0, events.length).join(), 'every event came once, in order');
   t.ok(holder.child.isRunning, 'its session and its watch are open');
+});
+
+t.test('the way back lets no client reach an etcd that has not the data of kvorum', async (t) => {
+  const site = await Site.start(t, { walDirectory: 'etcd-wal' });
+  const etcdctl = 'etcdctl --endpoints $ETCD $TLS --command-timeout 60s';
+  for (let count = 0; count < 5; count += 1) await site.run(`${etcdctl} put owner old`);
+  await site.startCopy();
+  await site.run(`${guideBlock('--cutover')} && ${etcdctl} put owner new`);
+  const old = site.etcdDirectories;
+  site.prepareWayBack();
+  for (const directories of [[site.etcdDirectories[0]!, old[1]!], old]) {
+    site.etcdDirectories = directories;
+    const { code, output } = await site.spawn(guideBlock('back.db')).outcome();
+    t.not(code, 0, `${directories}`);
+    t.match(output, 'Snapshot saved');
+    t.notOk(HOSTS.some((host) => site.process('etcd', host).isRunning));
+    await site.run('on_all systemctl stop etcd-check kvorum-copy; on_all systemctl start kvorum');
+    await site.run('on_all rm -r /var/lib/etcd-back /var/lib/etcd-back-wal');
+    t.match(await site.run(`${etcdctl} get owner`), 'new');
+  }
 });

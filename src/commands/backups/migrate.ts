@@ -67,8 +67,9 @@ const DETAILS = `\
 Replicates a running etcd cluster to kvorum (--from), or kvorum to etcd (--to). The destination \
 must be restored from a snapshot of the source; restore kvorum with --copy. The command compares \
 keys, leases, users and roles, and replays each later revision with the same number. After Ctrl-C, \
-it catches up and prints "equal at revision N". Give it the root role in both clusters, and room \
-for two snapshots in TMPDIR.
+it catches up and prints "equal at revision N". Give it the root role in both clusters, and five \
+times the size of a snapshot in TMPDIR. With --from, it warns if kvorum cannot serve etcd's \
+clients, and refuses a cutover to a copy that is nearly full.
 
 Only --cutover and --abort change the source. If a cutover fails or is killed, run it again to \
 finish it, or give it up with --abort.`;
@@ -104,12 +105,12 @@ export const command: Command = defineCommand({
       rejectArguments('migrate needs exactly one of --from and --to');
     }
     checkModes(argv);
-    const { client, settings } = await openInvocation(context, argv, undefined, 'history');
+    const kvorum = await openInvocation(context, argv, undefined, 'history');
     const { EtcdChannel } = await import('./migrate/etcd-channel.ts');
     const { Divergence } = await import('./migrate/verify.ts');
-    const channel = new EtcdChannel(await readEtcdOptions(context, settings, argv, given));
+    const channel = new EtcdChannel(await readEtcdOptions(context, kvorum.settings, argv, given));
     try {
-      const clusters = { client, channel, isFromEtcd: from !== undefined };
+      const clusters = { kvorum, channel, isFromEtcd: from !== undefined };
       const { text, problem } = await migrate(context, argv, clusters);
       context.terminal.write(`${text}\n`);
       if (problem !== undefined) throw new CommandError(ExitCode.Error, problem);
@@ -136,7 +137,7 @@ function checkModes(argv: Argv): void {
 /** Runs the procedure that the flags select. While following, a second interrupt aborts. */
 function migrate(context: CommandContext, argv: Argv, clusters: Clusters): Promise<Outcome> {
   const run = (finish: AbortSignal, outer: AbortSignal): Promise<Outcome> =>
-    inOneHistory(clusters.client, outer, async (signal) => {
+    inOneHistory(clusters.kvorum.client, outer, async (signal) => {
       const { abortCutover, compareOnly, cutOver, follow } = await import('./migrate/runner.ts');
       const { Task } = await import('./migrate/task.ts');
       const task = new Task(context.terminal, signal, argv.verify === true || argv.abort === true);
@@ -203,14 +204,10 @@ async function readEtcdOptions(
       `"${endpoints}": expected host:port endpoints, either all with TLS or all without`,
     );
   }
+  const { tlsFilesOf } = await import('./migrate/etcd-channel.ts');
   return {
     origins,
     ...(login === undefined ? {} : { login: { ...login, password: login.password ?? '' } }),
-    files: {
-      caFile: tls?.trustedCaFile,
-      certFile: tls?.certFile,
-      keyFile: tls?.keyFile,
-      skipVerify: tls?.skipVerify ?? false,
-    },
+    files: tlsFilesOf(tls),
   };
 }

@@ -172,7 +172,10 @@ t.test('a TTL that a writable cluster raises is a warning', needs('etcd', 'etcdc
   const back = await startEtcd(t, [`--data-dir=${data}`, '--election-timeout=8000']);
   const { id } = await cluster.client().holdLease(10);
   const { ended } = migrate(t, cluster, '--to', back, '--until-equal');
-  t.match(await ended, { exitCode: 0, err: `Warning: lease ${id.toString(16)}: TTL 10 and 12` });
+  t.match(await ended, {
+    exitCode: 0,
+    err: `Warning: lease ${id.toString(16)}: TTL 10 in the source and 12 in the destination`,
+  });
 });
 
 t.test('a user who may read all keys needs no root role', needs('etcd', 'etcdctl'), async (t) => {

@@ -26,7 +26,12 @@ const GUIDE = readFileSync(join(import.meta.dirname, '../../../docs/operate/migr
 export const HOSTS = ['127.0.0.1', '127.0.0.2', '127.0.0.3'];
 
 /** The client and peer port of each unit in the guide. */
-const UNITS = { etcd: [2379, 2380], 'kvorum-copy': [3379, 3380], kvorum: [2379, 3380] } as const;
+const UNITS = {
+  etcd: [2379, 2380],
+  'etcd-check': [4379, 2380],
+  'kvorum-copy': [3379, 3380],
+  kvorum: [2379, 3380],
+} as const;
 
 /** The default timeouts are too short for a busy machine. */
 const PATIENT = {
@@ -44,6 +49,9 @@ export type SiteOptions = {
   readonly etcdMemoryMib?: number;
   readonly etcd?: string;
   readonly etcdFlags?: readonly string[];
+  readonly kvorumFlags?: readonly string[];
+  /** etcd's `--wal-dir`, which kvorum gets too. */
+  readonly walDirectory?: string;
   readonly kvorum?: readonly string[];
 };
 
@@ -57,6 +65,8 @@ export function guideBlock(text: string): string {
 
 export class Site {
   readonly directory: string;
+  /** The flags of etcd's units that name its directories. */
+  etcdDirectories: readonly string[];
   readonly #owner: Owner;
   readonly #options: SiteOptions;
   readonly #ports = new Map<number, number>();
@@ -67,13 +77,14 @@ export class Site {
     this.directory = temporaryDirectory(owner);
     this.#owner = owner;
     this.#options = options;
+    this.etcdDirectories = ['--data-dir=etcd', ...this.#walFlags()];
   }
 
   /** Starts etcd on all servers. */
   static async start(owner: Owner, options: SiteOptions = {}): Promise<Site> {
     const site = new Site(owner, options);
-    const ports = await freePorts(4);
-    for (const port of [2379, 2380, 3379, 3380]) site.#ports.set(port, ports.pop()!);
+    const ports = await freePorts(5);
+    for (const port of [2379, 2380, 3379, 3380, 4379]) site.#ports.set(port, ports.pop()!);
     for (const host of HOSTS) {
       mkdirSync(join(site.directory, host));
       if (options.etcdMemoryMib === undefined) continue;
@@ -115,7 +126,7 @@ export class Site {
     const local = `${guideBlock('HOSTS=')}\n${script}`
       .replaceAll('10.0.0.', '127.0.0.')
       .replaceAll('/var/lib/', './')
-      .replace(/:([23]3(?:79|80))\b/g, (_, port) => `:${this.#ports.get(Number(port))}`);
+      .replace(/:([234]3(?:79|80))\b/g, (_, port) => `:${this.#ports.get(Number(port))}`);
     const environment = {
       PATH: `${this.directory}/bin:${process.env.PATH}`,
       ETCDCTL_API: '3',
@@ -137,12 +148,19 @@ export class Site {
     return this.run(`${guideBlock('--copy')}\n${guideBlock('start kvorum-copy')}`);
   }
 
-  /** Runs the guide's step 4 until the copy has caught up and `meanwhile` has finished. */
-  async follow(meanwhile: () => Promise<unknown> = async () => {}): Promise<void> {
+  /** Runs the guide's step 4 until `meanwhile` has finished, and returns its stderr. */
+  async follow(meanwhile: () => Promise<unknown> = async () => {}): Promise<string> {
     const child = this.spawn(`exec ${guideBlock('kvorum migrate $BOTH\n')}`);
     await child.printed('equal at revision');
     await Promise.race([meanwhile(), child.closed]);
     if ((await child.stop('SIGINT')).code !== 0) throw new Error(child.allOutput);
+    return child.errorOutput;
+  }
+
+  /** Gives etcd's units the directories that the guide's way back restores into. */
+  prepareWayBack(): void {
+    const flags = guideBlock('back.db').matchAll(/(--(?:data|wal)-dir) \/var\/lib\/(\S+)/g);
+    this.etcdDirectories = Array.from(flags, ([, name, path]) => `${name}=${path}`);
   }
 
   /** Returns the server of a unit's leader, if it has one. All its members must run. */
@@ -158,27 +176,35 @@ export class Site {
 
   /** Starts a member. Like a unit of the type `notify`, it has started once it serves. */
   async startUnit(unit: Unit, host: string): Promise<void> {
-    const { etcd = 'etcd', etcdFlags = [], kvorum = COMMAND } = this.#options;
+    const { etcd = 'etcd', etcdFlags = [], kvorumFlags = [], kvorum = COMMAND } = this.#options;
     const peerOf = (each: string): string => `https://${each}:${this.#ports.get(UNITS[unit][1])}`;
     const { caFile, certFile, keyFile } = this.files('member');
     const tls = [`trusted-ca-file=${caFile}`, `cert-file=${certFile}`, `key-file=${keyFile}`];
     const [client] = this.urls(unit, [host]);
+    const isEtcd = unit.startsWith('etcd');
+    const advertised = isEtcd ? this.urls('etcd', [host]) : client;
     const command = [
-      ...(unit === 'etcd' ? [...(this.#cgroups.get(host) ?? []), etcd] : [...kvorum, 'etcd']),
-      ...[`--name=${host}`, `--data-dir=${unit === 'etcd' ? 'etcd' : 'kvorum'}`, '--bcrypt-cost=4'],
-      ...[`--listen-client-urls=${client}`, `--advertise-client-urls=${client}`],
+      ...(isEtcd ? [...(this.#cgroups.get(host) ?? []), etcd] : [...kvorum, 'etcd']),
+      ...[`--name=${host}`, '--bcrypt-cost=4'],
+      ...(isEtcd ? this.etcdDirectories : ['--data-dir=kvorum', ...this.#walFlags()]),
+      ...[`--listen-client-urls=${client}`, `--advertise-client-urls=${advertised}`],
       ...[`--listen-peer-urls=${peerOf(host)}`, `--initial-advertise-peer-urls=${peerOf(host)}`],
       `--initial-cluster=${HOSTS.map((each) => `${each}=${peerOf(each)}`)}`,
       ...[...tls, 'client-cert-auth'].flatMap((flag) => [`--${flag}`, `--peer-${flag}`]),
-      ...(unit === 'etcd' ? etcdFlags : []),
+      ...(isEtcd ? etcdFlags : kvorumFlags),
     ];
     const child = new Child(command, { cwd: join(this.directory, host) }).endWith(this.#owner);
     this.#running.set(`${unit} ${host}`, child);
     const channel = this.channel(unit, [host]);
     const read = () => channel.member().call(KVService.Range, { key: Buffer.from('any') });
-    await child.printed(unit === 'etcd' ? 'serving' : 'gateway started');
+    await child.printed(isEtcd ? 'serving' : 'gateway started');
     await child.until(() => read().catch(() => false), { pause: nextPoll });
     channel.close();
+  }
+
+  #walFlags(): string[] {
+    const { walDirectory } = this.#options;
+    return walDirectory === undefined ? [] : [`--wal-dir=${walDirectory}`];
   }
 
   async #writeCertificates(): Promise<void> {
@@ -198,7 +224,7 @@ export class Site {
       const [, host = '', verb, ...units] = url.split('/');
       const act = async (unit: Unit): Promise<unknown> => {
         if (verb === 'start') return this.startUnit(unit, host);
-        const signal = unit === 'etcd' ? 'SIGKILL' : 'SIGTERM';
+        const signal = unit.startsWith('etcd') ? 'SIGKILL' : 'SIGTERM';
         return verb === 'stop' && this.process(unit, host).stop(signal);
       };
       Promise.all((units as Unit[]).map(act)).then(

@@ -13,15 +13,11 @@ import type { KeyValue } from '../../../../include/kvstore.ts';
 import { readMeta, readRoles, readUsers } from '../../../etcd/database/database.ts';
 import { PairSorter } from '../../../etcd/store/pair-sorter.ts';
 import { goQuote } from '../../printers/go-quote.ts';
-import { type Image, temporaryPath } from './image.ts';
-import { cannotFollow } from './side.ts';
+import type { Image } from './image.ts';
+import { explainFileError, temporaryPath } from './temporary-files.ts';
 
 /** The most differences that are reported. */
 export const DIFFERENCES_MAX = 10;
-
-/** The most memory for the keys whose deletions the source has compacted, and its cost per key. */
-const VANISHED_BYTES_MAX = 256 * 1024 * 1024;
-const KEY_OVERHEAD_BYTES = 128;
 
 /** A run is sorted in one event-loop iteration, so it is small. */
 const RUN_BYTES = 8 * 1024 * 1024;
@@ -63,7 +59,7 @@ export async function compareKeys(
   const sorter = new PairSorter(temporaryPath(), RUN_BYTES);
   const differences: string[] = [];
   const vanished: Buffer[] = [];
-  let [position, visitCount, keyCount, vanishedBytes] = [0, 0, 0, 0];
+  let [position, visitCount, keyCount] = [0, 0, 0];
   try {
     for (const [side, image] of [source, destination].entries()) {
       for await (const events of image.changes()) {
@@ -79,9 +75,6 @@ export async function compareKeys(
       if (theirs !== undefined) keyCount += 1;
       if (sourceRevision > revision && theirs !== undefined && digests[0] === undefined) {
         vanished.push(Buffer.from(key));
-        vanishedBytes += key.length + KEY_OVERHEAD_BYTES;
-        if (vanishedBytes > VANISHED_BYTES_MAX)
-          throw cannotFollow(`the source has compacted over ${vanished.length} deletions`);
       } else if (fieldOf(digests[0], 'modRevision') <= revision) {
         const found = differences.length < DIFFERENCES_MAX && differenceOf(ours, theirs);
         if (found) differences.push(`${goQuote(key)}: ${found}`);
@@ -91,6 +84,8 @@ export async function compareKeys(
       onProgress(`${keyCount} keys`);
       await nextIteration();
     }
+  } catch (error) {
+    throw explainFileError(error);
   } finally {
     sorter.close();
   }
@@ -146,7 +141,8 @@ export function compareLeases(source: Image, destination: Image): string[] {
   return [...source.leases()].flatMap(([id, ttlSeconds]) => {
     const other = theirs.get(id);
     if (other === ttlSeconds) return [];
-    const found = other === undefined ? onlyIn(id) : `TTL ${ttlSeconds} and ${other}`;
+    const ttls = `TTL ${ttlSeconds} in the source and ${other} in the destination`;
+    const found = other === undefined ? onlyIn(id) : ttls;
     return `lease ${id.toString(16)}: ${found}`;
   });
 }

@@ -1,25 +1,42 @@
 /**
  * A gRPC connection to one member of an etcd cluster at a time. A transient failure rejects with
  * UnavailableError, and the caller decides whether to retry. A member that has failed is replaced.
+ *
+ * The channel waits for members that are down. It gives up if something else has answered at each
+ * of its addresses from the start, such as an HTTP port or a learner.
  */
 
 import { type ClientHttp2Session, connect, type IncomingHttpHeaders } from 'node:http2';
 import { unescape as decodePercent } from 'node:querystring';
 import { GrpcCode } from '../../../../include/gateway.ts';
 import type { TlsFiles } from '../../../../include/server.ts';
+import type { TlsClientSettings } from '../../../../include/tls.ts';
 import { onAbort } from '../../../base/abort.ts';
+import { messageOf } from '../../../base/errors.ts';
 import { decode } from '../../../etcd/protobuf/decode.ts';
 import { encode } from '../../../etcd/protobuf/encode.ts';
 import type { Method } from '../../../etcd/protobuf/schema.ts';
 import { AuthService } from '../../../etcd/schema/auth.ts';
+import { MaintenanceService } from '../../../etcd/schema/maintenance.ts';
+import { RpcError } from '../../../gateway/calls/call.ts';
 import { HEAD_BYTES, MessageReader } from '../../../gateway/grpc/message-reader.ts';
 import { tlsOptionsOf, unavailableError } from '../../../server/discovery/http-client.ts';
 import { CommandError, ExitCode } from '../../line/errors.ts';
+import { ResponseTooLarge } from './side.ts';
 
 /** Milliseconds without a response after which a call fails. etcd itself gives up after 7 s. */
 const SILENCE_MS_MAX = 15_000;
 
-/** The largest response. A watch fragment is about as large as etcd's largest request. */
+/** A busy kvorum member may measure its snapshot for minutes before it sends the first bytes. */
+const SNAPSHOT_START_MS_MAX = 300_000;
+
+/** Milliseconds for a member to begin HTTP/2, so that a hung one leaves time for the others. */
+const CONNECT_MS_MAX = 5_000;
+
+/** Milliseconds for which unusable addresses are tried: a proxy's member may still be starting. */
+const UNUSABLE_MS_MAX = 15_000;
+
+/** The default limit on a response. */
 const MESSAGE_BYTES_MAX = 64 * 1024 * 1024;
 
 /** The HTTP/2 window. With the default of 64 kB, a watch would fall behind on a slow round trip. */
@@ -37,6 +54,14 @@ const TRANSIENT_TEXT = /server stopped|raft: stopped|context (canceled|deadline)
 /** Failures after which the member is worth keeping: replacing its watch can cost a snapshot. */
 const BUSY_TEXT = /too many requests|per second on each member|leader changed|proposal dropped/;
 const TOKEN_TEXT = /invalid auth token|auth store is old/;
+const LEARNER_TEXT = /not supported for learner/;
+
+/** The failures of an address at which nothing runs at the moment. */
+const DOWN_TEXT = /ECONNREFUSED|E(HOST|NET)UNREACH|ETIMEDOUT|EAI_AGAIN|timed out/;
+
+const ADDRESS_REMEDY =
+  "give a voting member's gRPC port, from its --listen-client-urls, with the scheme and the " +
+  '--etcd-cacert, --etcd-cert and --etcd-key that it needs';
 
 /** How to reach an etcd cluster. */
 export type EtcdOptions = {
@@ -44,6 +69,20 @@ export type EtcdOptions = {
   readonly origins: readonly string[];
   readonly files?: TlsFiles;
   readonly login?: { readonly user: string; readonly password: string };
+  /** Sent if there is no login. */
+  readonly token?: string;
+};
+
+/** Converts the settings of TLS flags. */
+export function tlsFilesOf(tls: TlsClientSettings = {}): TlsFiles {
+  const { trustedCaFile: caFile, certFile, keyFile, skipVerify = false } = tls;
+  return { caFile, certFile, keyFile, skipVerify };
+}
+
+/** Keeps a call open, and lets it be silent, until `signal` aborts. */
+export type OpenCall = {
+  readonly signal: AbortSignal;
+  readonly responseBytesMax?: number | undefined;
 };
 
 /** etcd has rejected a call, and would do so again. */
@@ -69,6 +108,10 @@ export class EtcdChannel {
   readonly options: EtcdOptions;
   #member: EtcdMember | undefined;
   #dialCount = 0;
+  readonly #createdMs: number = performance.now();
+  #hasWorked = false;
+  /** The last failure of each address that was not merely down. */
+  readonly #unusable: Map<string, string> = new Map();
 
   constructor(options: EtcdOptions) {
     this.options = options;
@@ -77,7 +120,7 @@ export class EtcdChannel {
   /** Returns the connection to the current member, or to the next one after a failure. */
   member(): EtcdMember {
     if (this.#member?.isOpen) return this.#member;
-    this.#member?.close();
+    if (this.#member !== undefined) this.#retire(this.#member);
     const { origins } = this.options;
     this.#member = new EtcdMember(origins[this.#dialCount % origins.length]!, this.options);
     this.#dialCount += 1;
@@ -87,22 +130,42 @@ export class EtcdChannel {
   close(): void {
     this.#member?.close();
   }
+
+  #retire(member: EtcdMember): void {
+    member.close();
+    this.#hasWorked ||= member.hasWorked;
+    if (member.whyUnusable === undefined) this.#unusable.delete(member.origin);
+    else this.#unusable.set(member.origin, member.whyUnusable);
+    if (this.#hasWorked || performance.now() - this.#createdMs < UNUSABLE_MS_MAX) return;
+    if (!this.options.origins.every((origin) => this.#unusable.has(origin))) return;
+    const failures = [...this.#unusable].map(([origin, why]) => `${origin} (${why})`).join(', ');
+    throw new CommandError(ExitCode.Error, `cannot use etcd at ${failures}: ${ADDRESS_REMEDY}`);
+  }
 }
 
 /** One connection. It closes when its member fails. */
 export class EtcdMember {
   readonly origin: string;
+  /** Whether a voting member has responded over gRPC. */
+  hasWorked = false;
+  /** Why the connection has failed, if it has never worked although its address is not down. */
+  whyUnusable: string | undefined;
   readonly #login: EtcdOptions['login'];
   readonly #session: ClientHttp2Session;
   #token: Promise<string | undefined> | undefined;
 
-  constructor(origin: string, { files, login }: EtcdOptions) {
+  constructor(origin: string, { files, login, token }: EtcdOptions) {
     this.origin = origin;
     this.#login = login;
+    if (login === undefined) this.#token = Promise.resolve(token);
     const settings = { initialWindowSize: WINDOW_BYTES };
-    const session = connect(origin, { ...tlsOptionsOf(files), settings });
+    const tls = origin.startsWith('https:') ? tlsOptionsOf(files) : {};
+    const session = connect(origin, { ...tls, settings });
     session.on('error', () => {}); // each of its streams fails too
     session.once('connect', () => session.destroyed || session.setLocalWindowSize(WINDOW_BYTES));
+    const giveUp = (): void => session.destroy(new Error('the connection timed out'));
+    const timer = setTimeout(giveUp, CONNECT_MS_MAX).unref();
+    session.once('remoteSettings', () => clearTimeout(timer));
     this.#session = session;
   }
 
@@ -118,11 +181,11 @@ export class EtcdMember {
     return last;
   }
 
-  /** Yields the responses of a call. With a signal, it stays open and may be silent until then. */
+  /** Yields the responses of a call. @throws ResponseTooLarge */
   async *stream<Q, S>(
     method: Method<Q, S>,
     request: Partial<Q>,
-    signal?: AbortSignal,
+    { signal, responseBytesMax = MESSAGE_BYTES_MAX }: Partial<OpenCall> = {},
   ): AsyncGenerator<S> {
     const token = method === (AuthService.Authenticate as Method) ? undefined : await this.#logIn();
     signal?.throwIfAborted();
@@ -145,15 +208,21 @@ export class EtcdMember {
     if (signal) stream.write(body);
     else stream.end(body);
     const giveUp = (): unknown => stream.destroy(new Error(`${method.name} timed out`));
-    const timer = signal ? undefined : setTimeout(giveUp, SILENCE_MS_MAX);
+    const isSnapshot = method === (MaintenanceService.Snapshot as Method);
+    const startMsMax = isSnapshot ? SNAPSHOT_START_MS_MAX : SILENCE_MS_MAX;
+    let timer = signal ? undefined : setTimeout(giveUp, startMsMax);
     const stop = signal && onAbort(signal, () => stream.destroy());
     try {
-      for await (const response of responsesOf(method, stream)) {
-        timer?.refresh();
+      for await (const response of responsesOf(method, stream, responseBytesMax)) {
+        this.hasWorked = true;
+        clearTimeout(timer);
+        timer &&= setTimeout(giveUp, SILENCE_MS_MAX);
         yield response;
       }
     } catch (error) {
       signal?.throwIfAborted();
+      if (error instanceof RpcError && this.hasWorked)
+        throw new ResponseTooLarge(`etcd at ${this.origin}: ${error.message}`);
       throw this.fail((error as Error).cause ?? error);
     } finally {
       clearTimeout(timer);
@@ -166,7 +235,12 @@ export class EtcdMember {
   /** Closes the connection, and returns the error for a transient failure. */
   fail(cause: unknown): Error {
     this.close();
-    return this.#unavailable(cause);
+    const why = cause instanceof AggregateError ? cause.errors.join() : messageOf(cause).trim();
+    const error = this.#unavailable(why);
+    if (this.hasWorked || DOWN_TEXT.test(why)) return error;
+    this.whyUnusable ??= why;
+    error.message += `: if this persists, ${ADDRESS_REMEDY}`;
+    return error;
   }
 
   #unavailable(cause: unknown): Error {
@@ -175,6 +249,8 @@ export class EtcdMember {
 
   /** Returns the error for a status other than OK. */
   errorOf(call: string, status: number, text: string): Error {
+    if (LEARNER_TEXT.test(text)) return this.fail(text);
+    this.hasWorked = true;
     if (TOKEN_TEXT.test(text) || BUSY_TEXT.test(text)) {
       if (TOKEN_TEXT.test(text) || call === AuthService.Authenticate.name) this.#token = undefined;
       return this.#unavailable(text);
@@ -197,7 +273,7 @@ export class EtcdMember {
 
   /** Like etcdctl, it goes on without a token if authentication is disabled. */
   async #logIn(): Promise<string | undefined> {
-    if (this.#login === undefined) return undefined;
+    if (this.#login === undefined) return this.#token;
     const { user: name, password } = this.#login;
     this.#token ??= this.call(AuthService.Authenticate, { name, password }).then(
       ({ token }) => token,
@@ -210,8 +286,9 @@ export class EtcdMember {
 async function* responsesOf<Q, S>(
   method: Method<Q, S>,
   chunks: AsyncIterable<Buffer>,
+  bytesMax: number,
 ): AsyncGenerator<S> {
-  const limits = { heldBytesMax: MESSAGE_BYTES_MAX, messageBytesMax: MESSAGE_BYTES_MAX };
+  const limits = { heldBytesMax: 2 * bytesMax, messageBytesMax: bytesMax };
   const reader = new MessageReader({ heldBytes: 0, ...limits }, undefined);
   for await (const chunk of chunks) {
     const responses: S[] = [];

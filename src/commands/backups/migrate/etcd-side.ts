@@ -10,7 +10,7 @@ import { MaintenanceService } from '../../../etcd/schema/maintenance.ts';
 import type * as mvcc from '../../../etcd/schema/mvccpb.ts';
 import { WatchCreateRequest, WatchService } from '../../../etcd/schema/watch.ts';
 import { CommandError, ExitCode } from '../../line/errors.ts';
-import { type EtcdChannel, type EtcdMember, ignoreStatus } from './etcd-channel.ts';
+import { type EtcdChannel, type EtcdMember, ignoreStatus, type OpenCall } from './etcd-channel.ts';
 import type { Guard, Side, SideLeases, Write } from './side.ts';
 
 const { Range, Txn } = kv.KVService;
@@ -32,7 +32,8 @@ export function createEtcdSide(channel: EtcdChannel): Side {
       const read = channel.member().call(Range, { ...PROBE, revision });
       return (await read.catch(ignoreStatus(GrpcCode.OutOfRange))) === undefined;
     },
-    changes: (startRevision, signal) => follow(channel.member(), startRevision, signal),
+    changes: (startRevision, signal, responseBytesMax) =>
+      follow(channel.member(), startRevision, { signal, responseBytesMax }),
     snapshot: async (onChunk) => {
       const responses = (await current()).stream(MaintenanceService.Snapshot, {});
       for await (const { blob } of responses) onChunk(blob);
@@ -70,22 +71,18 @@ function leasesOf(channel: EtcdChannel): Omit<SideLeases, 'leases'> {
   };
 }
 
+/** Asks for no fragments: etcd needs quadratic time to cut a response of many events into them. */
 async function* follow(
   member: EtcdMember,
   start_revision: number,
-  signal: AbortSignal,
+  call: OpenCall,
 ): AsyncGenerator<readonly WatchEvent[]> {
-  const all = { key: FIRST_KEY, range_end: FIRST_KEY, start_revision, fragment: true };
+  const all = { key: FIRST_KEY, range_end: FIRST_KEY, start_revision };
   const create_request = { ...WatchCreateRequest.create(), ...all };
-  const events: WatchEvent[] = [];
-  for await (const response of member.stream(WatchService.Watch, { create_request }, signal)) {
+  for await (const response of member.stream(WatchService.Watch, { create_request }, call)) {
     if (response.compact_revision > 0) throw new WatchError(response.compact_revision);
     if (response.canceled) throw member.errorOf('Watch', GrpcCode.Unknown, response.cancel_reason);
-    for (const event of response.events) events.push(eventOf(event));
-    // A fragment's last revision may continue in the next fragment.
-    const open = response.fragment ? events.at(-1)?.kv.modRevision : undefined;
-    const wholeCount = events.findLastIndex((event) => event.kv.modRevision !== open) + 1;
-    if (wholeCount > 0) yield events.splice(0, wholeCount);
+    if (response.events.length > 0) yield response.events.map(eventOf);
   }
 }
 

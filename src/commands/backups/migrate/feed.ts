@@ -5,9 +5,10 @@
  */
 
 import { WatchError } from '../../../../include/client.ts';
+import type { WatchEvent } from '../../../../include/kvstore.ts';
 import { groupByRevision } from '../transfer/mirror.ts';
 import { isUnavailable } from '../transfer/retry.ts';
-import { numberOf, type Revision, type Side, sizeOf } from './side.ts';
+import { numberOf, ResponseTooLarge, type Revision, type Side, sizeOf } from './side.ts';
 
 /** The most memory for revisions that wait for the destination. */
 export const QUEUED_BYTES_MAX: number = 256 * 1024 * 1024;
@@ -19,14 +20,16 @@ const STALL_MS_MAX = 5_000;
 export class Feed {
   /** Whether it has ended because the network or the destination was too slow. */
   wasTooSlow = false;
+  /** Whether it has ended at a response that is too large, as another watch would. */
+  wasTooLarge = false;
   readonly #ended: AbortController = new AbortController();
   readonly #queue: Revision[] = [];
   #queuedBytes = 0;
   #failure: unknown;
   #wake: () => void = () => {};
 
-  constructor(source: Pick<Side, 'changes'>, startRevision: number) {
-    void this.#read(source, startRevision);
+  constructor(source: Pick<Side, 'changes'>, startRevision: number, responseBytesMax?: number) {
+    void this.#read((signal) => source.changes(startRevision, signal, responseBytesMax));
   }
 
   /** Throws if the source has rejected the watch, and would reject another. */
@@ -62,7 +65,7 @@ export class Feed {
     this.close();
   }
 
-  async #read(source: Pick<Side, 'changes'>, startRevision: number): Promise<void> {
+  async #read(watch: (signal: AbortSignal) => AsyncIterable<readonly WatchEvent[]>): Promise<void> {
     const { signal } = this.#ended;
     let ranMs = performance.now();
     const timer = setInterval(() => {
@@ -70,7 +73,7 @@ export class Feed {
       ranMs = performance.now();
     }, STALL_MS_MAX / 10);
     try {
-      for await (const events of source.changes(startRevision, signal)) {
+      for await (const events of watch(signal)) {
         for (const revision of groupByRevision(events)) this.#queue.push(revision);
         this.#queuedBytes += sizeOf(events);
         this.#wake();
@@ -78,7 +81,8 @@ export class Feed {
       }
     } catch (error) {
       const isExpected = signal.aborted || error instanceof WatchError || isUnavailable(error);
-      if (!isExpected) this.#failure = error;
+      if (error instanceof ResponseTooLarge) this.wasTooLarge = true;
+      else if (!isExpected) this.#failure = error;
     } finally {
       clearInterval(timer);
       this.close();

@@ -5,10 +5,7 @@
  * The file holds secrets and is large, so it is unlinked at once: even `kill -9` leaves nothing.
  */
 
-import { randomUUID } from 'node:crypto';
 import { closeSync, openSync, unlinkSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import type { ByteSource } from '../../../../include/etcd-files.ts';
 import { EventKind, type WatchEvent } from '../../../../include/kvstore.ts';
@@ -16,16 +13,11 @@ import { BoltReader } from '../../../etcd/bbolt/reader.ts';
 import { checkStorageVersion, readLeases, readMeta } from '../../../etcd/database/database.ts';
 import { RevisionReader } from '../../../etcd/database/revisions.ts';
 import { createSource } from '../../../etcd/file-source.ts';
-import { CommandError, ExitCode } from '../../line/errors.ts';
 import { type Side, sizeOf } from './side.ts';
+import { explainFileError, temporaryPath } from './temporary-files.ts';
 
 /** Bytes of records per event-loop iteration. The watch on the source must be read in between. */
 const BATCH_BYTES = 512 * 1024;
-
-/** Returns an unused path for a temporary file. */
-export function temporaryPath(): string {
-  return join(tmpdir(), `kvorum-migrate-${randomUUID()}`);
-}
 
 /** A downloaded snapshot. Close it when done. */
 export class Image {
@@ -66,12 +58,7 @@ export class Image {
       return image;
     } catch (error) {
       if (descriptor !== undefined) closeSync(descriptor);
-      if (!(error instanceof Error && 'syscall' in error)) throw error;
-      const what = `cannot store a snapshot in ${tmpdir()}: ${error.message}`;
-      throw new CommandError(
-        ExitCode.Error,
-        `${what}: set TMPDIR to a directory with room for two`,
-      );
+      throw explainFileError(error);
     }
   }
 

@@ -27,6 +27,9 @@ export const WATCH_BACKLOG_MAX = 16;
 /** The most snapshots in a row that replace a watch which could not keep up. */
 const SNAPSHOTS_MAX = 3;
 
+/** The largest response that etcd sends. Without snapshots, the watch must accept any. */
+const RESPONSE_BYTES_CEILING = 2 ** 31 - 1;
+
 /** Revisions that are handed to the writer at once. */
 const WRITE_REVISIONS_MAX = 256;
 
@@ -115,6 +118,9 @@ export class Migration {
   async #replayFeed(feed: Feed, target: number): Promise<void> {
     const revisions = await feed.take(this.#hasSnapshots ? target : this.#writer.revision + 1);
     if (revisions.length === 0) return;
+    // A watch of etcd 3.4 silently misses a deletion at a revision that was compacted just before.
+    if (this.#copy !== undefined && numberOf(revisions[0]!) > this.#writer.revision + 1)
+      return this.#synchronize({ checksBefore: false, checksAfter: false });
     this.#hasBacklog = false;
     await this.#replay(revisions);
     if (!feed.wasTooSlow || !this.#hasSnapshots) this.#snapshotCount = 0;
@@ -123,6 +129,8 @@ export class Migration {
   /** Replaces a feed that has ended. A watch that failed with a backlog is not tried again. */
   async #resume(): Promise<void> {
     this.#feed?.throwIfRejected();
+    if (this.#feed?.wasTooLarge)
+      return this.#synchronize({ checksBefore: false, checksAfter: false });
     const { revision } = this.#writer;
     const isLost = await this.#task.retry('the source', () => this.#source.isCompacted(revision));
     const backlog = (await this.#sourceRevision()) - revision;
@@ -143,7 +151,8 @@ export class Migration {
   #watchAfter(revision: number): void {
     this.#task.signal.throwIfAborted();
     this.#feed?.close();
-    this.#feed = new Feed(this.#source, revision + 1);
+    const responseBytesMax = this.#hasSnapshots ? undefined : RESPONSE_BYTES_CEILING;
+    this.#feed = new Feed(this.#source, revision + 1, responseBytesMax);
     this.#hasBacklog = false;
   }
 

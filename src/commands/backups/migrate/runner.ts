@@ -2,8 +2,9 @@
 
 import { setTimeout as wait } from 'node:timers/promises';
 import { CopyAction, CopyPhase } from '../../../../include/kvstore.ts';
+import type { CopyReply } from '../../../../include/rpc.ts';
 import { messageOf } from '../../../base/errors.ts';
-import type { CommandClient } from '../../../client/command-client.ts';
+import type { Invocation } from '../../line/context.ts';
 import { CommandError, ExitCode } from '../../line/errors.ts';
 import { CopyWriter, claimCopy } from './copy.ts';
 import type { EtcdChannel } from './etcd-channel.ts';
@@ -11,6 +12,7 @@ import { createEtcdSide } from './etcd-side.ts';
 import { Fence, readAuthVersion, refuseSelf, refuseV2Keys } from './fence.ts';
 import { createKvorumSide } from './kvorum-side.ts';
 import { Migration } from './migration.ts';
+import { refuseUnwritable, warnOfMissingServices } from './readiness.ts';
 import type { Side } from './side.ts';
 import type { Task } from './task.ts';
 import { type Agreement, verify } from './verify.ts';
@@ -35,7 +37,7 @@ const MANUAL_ABORT =
 
 /** The two clusters of a migration. */
 export type Clusters = {
-  readonly client: CommandClient;
+  readonly kvorum: Invocation;
   readonly channel: EtcdChannel;
   readonly isFromEtcd: boolean;
 };
@@ -45,7 +47,7 @@ export type Outcome = { readonly text: string; readonly problem?: string };
 
 /** Compares the clusters without replicating. */
 export async function compareOnly(task: Task, clusters: Clusters): Promise<Outcome> {
-  const { isCopy = false } = await task.retry('a cluster', () => clusters.client.status());
+  const { isCopy = false } = await task.retry('a cluster', () => clusters.kvorum.client.status());
   const sides = sidesOf(clusters);
   const agreement = await verify(task, ...sides, isCopy).catch((error: unknown) => {
     acceptDenial(task, error);
@@ -60,7 +62,8 @@ export async function follow(
   clusters: Clusters,
   finish: AbortSignal,
 ): Promise<Outcome> {
-  const { client, isFromEtcd } = clusters;
+  const { isFromEtcd } = clusters;
+  const { client } = clusters.kvorum;
   const claim = isFromEtcd
     ? await task
         .retry('the destination', () => claimCopy(client, CopyAction.Claim))
@@ -80,6 +83,8 @@ export async function follow(
   const migration = new Migration(task, source, destination, copy);
   const follows = !finish.aborted;
   await migration.begin();
+  if (isFromEtcd && (follows || copy !== undefined))
+    await warnOfObstacles(task, clusters, copy && claim);
   if (follows) task.log(describe(migration.position));
   for (let dueMs = 0; !finish.aborted; await wait(ROUND_MS)) {
     const isDue = performance.now() >= dueMs;
@@ -97,13 +102,34 @@ export async function follow(
   return { text, problem: `${what}: stop all writers and run this command again, or ${other}` };
 }
 
+/** Runs the checks of a cutover early, when there is time to act on them. None ends the command. */
+async function warnOfObstacles(
+  task: Task,
+  { kvorum, channel }: Clusters,
+  claim: CopyReply | undefined,
+): Promise<void> {
+  const checks: (() => Promise<unknown>)[] = [
+    () => refuseUnwritable(task, kvorum),
+    () => warnOfMissingServices(task, kvorum, channel),
+    () => refuseV2Keys(channel),
+  ];
+  if (claim !== undefined) checks.push(() => new Fence(channel, claim).list());
+  for (const check of checks) {
+    await task.retry('a cluster', check).catch((error: unknown) => {
+      task.signal.throwIfAborted();
+      task.warnOnce(messageOf(error));
+    });
+  }
+}
+
 /** Compares the copy with etcd, fences etcd, replays the rest, and lets the copy accept writes. */
 export async function cutOver(
   task: Task,
   clusters: Clusters,
   options: { readonly abortCommand: string; readonly discardsV2Keys: boolean },
 ): Promise<Outcome> {
-  const { client, channel } = clusters;
+  const { kvorum, channel } = clusters;
+  const { client } = kvorum;
   const claim = await task.retry('the destination', () => claimCopy(client, CopyAction.Claim));
   if (claim === undefined) {
     const remedy = 'restore a snapshot of etcd with `kvorum snapshot restore --copy`';
@@ -135,6 +161,8 @@ export async function cutOver(
     await migration.begin();
     task.log(describe(migration.position));
     await reconcile();
+    await task.retry('a cluster', () => warnOfMissingServices(task, kvorum, channel));
+    await task.retry('the destination', () => refuseUnwritable(task, kvorum));
     await closeIn(migration);
     await task.retry('the destination', () => copy.checkEpoch());
     task.log('fencing etcd');
@@ -163,7 +191,8 @@ async function closeIn(migration: Migration): Promise<void> {
 }
 
 /** Makes sure that the copy is read-only and stays so, and only then lifts etcd's fence. */
-export async function abortCutover(task: Task, { client, channel }: Clusters): Promise<Outcome> {
+export async function abortCutover(task: Task, { kvorum, channel }: Clusters): Promise<Outcome> {
+  const { client } = kvorum;
   const refusal = (what: string): CommandError => new CommandError(ExitCode.Error, what);
   const atCopy = <T>(request: () => Promise<T>): Promise<T> =>
     task.retry('the destination', request).catch((error: unknown) => {
@@ -184,7 +213,11 @@ export async function abortCutover(task: Task, { client, channel }: Clusters): P
   return { text: 'cutover given up: etcd accepts writes, and kvorum is a read-only copy' };
 }
 
-function sidesOf({ client, channel, isFromEtcd }: Clusters): [source: Side, destination: Side] {
+function sidesOf({
+  kvorum: { client },
+  channel,
+  isFromEtcd,
+}: Clusters): [source: Side, destination: Side] {
   const [etcd, kvorum] = [createEtcdSide(channel), createKvorumSide(client)];
   return isFromEtcd ? [etcd, kvorum] : [kvorum, etcd];
 }

@@ -46,10 +46,13 @@ export type Side = {
   /**
    * Streams all changes from a revision on, in whole revisions, until `signal` aborts. Fails with
    * Compacted (WatchError in include/client-data.ts) if that revision has been compacted.
+   *
+   * @param responseBytesMax etcd's side fails with ResponseTooLarge above it
    */
   readonly changes: (
     startRevision: number,
     signal: AbortSignal,
+    responseBytesMax?: number,
   ) => AsyncIterable<readonly WatchEvent[]>;
   /** Applies the writes as one revision if all guards hold. */
   readonly write: (writes: readonly Write[], guards?: readonly Guard[]) => Promise<TxnOutcome>;
@@ -82,6 +85,13 @@ export type Writer = {
   /** Removes a lease unless it has keys. Returns whether it is gone. */
   readonly dropLease: (id: bigint) => Promise<boolean>;
 };
+
+/** A response exceeds its limit, and would do so again. */
+export class ResponseTooLarge extends CommandError {
+  constructor(text: string) {
+    super(ExitCode.Error, text);
+  }
+}
 
 /** The memory that an event takes besides its key and value. */
 const EVENT_BYTES = 512;

@@ -1,6 +1,6 @@
 /** What every step of a migration shares: progress on stderr, retries and cancellation. */
 
-import { CommandError, ExitCode } from '../../line/errors.ts';
+import { CommandError, exitCodeOf } from '../../line/errors.ts';
 import { ProgressLine } from '../../terminal/progress-line.ts';
 import type { Terminal } from '../../terminal/terminal.ts';
 import { isUnavailable, retryTransient } from '../transfer/retry.ts';
@@ -41,7 +41,7 @@ export class Task {
     return retryTransient({ serverName, signal: this.signal, onWarning }, () =>
       attempt().catch((error: unknown) => {
         if (!isUnavailable(error) || performance.now() < untilMs) throw error;
-        throw new CommandError(ExitCode.Error, `${serverName} is unavailable: ${error.message}`);
+        throw new CommandError(exitCodeOf(error), `${serverName} is unavailable: ${error.message}`);
       }),
     );
   }

@@ -1,7 +1,7 @@
 /** Downloads the images of both clusters and compares them. */
 
 import { formatByteSize } from '../../../base/byte-size.ts';
-import { CommandError, ExitCode } from '../../line/errors.ts';
+import { CommandError, ExitCode, exitCodeOf } from '../../line/errors.ts';
 import { isUnavailable } from '../transfer/retry.ts';
 import {
   type Comparison,
@@ -40,7 +40,8 @@ export async function withImage<T>(
       if (name !== 'the source' || !isUnavailable(error)) throw error;
       // If this request has harmed a member, it must not reach the next one.
       const what = `the snapshot of the source failed: ${error.message}`;
-      throw new CommandError(ExitCode.Error, `${what}: check that member, and run migrate again`);
+      const remedy = 'check that member, and run migrate again';
+      throw new CommandError(exitCodeOf(error), `${what}: ${remedy}`);
     });
   });
   return use(image).finally(() => image.close());

@@ -1,5 +1,6 @@
 /** Two clusters are compared key by key, at the destination's revision. */
 
+import { dirname, join } from 'node:path';
 import t from 'tap';
 import { EventKind, type KeyValue } from '../../../../../include/kvstore.ts';
 import {
@@ -7,6 +8,7 @@ import {
   DIFFERENCES_MAX,
   type KeyHistory,
 } from '../../../../../src/commands/backups/migrate/compare.ts';
+import { temporaryDirectory } from '../../../../support/temporary-directory.ts';
 
 function pair(key: string, facts: Partial<KeyValue> = {}): KeyValue {
   const numbers = { createRevision: 2, modRevision: 3, version: 2, lease: 0n };
@@ -75,3 +77,13 @@ t.test(
     t.strictSame([differences, vanished.map(String)], [['"a": version 2 and 1'], ['c', 'd']]);
   },
 );
+
+t.test('a sort file that cannot be written is explained', async (t) => {
+  const missing = join(temporaryDirectory(t), 'missing');
+  process.env.TMPDIR = missing;
+  t.teardown(() => {
+    process.env.TMPDIR = dirname(dirname(missing));
+  });
+  const keys = Array.from({ length: 10 }, (_, slot) => pair(String(slot).repeat(1_000_000)));
+  await t.rejects(compare(keys, []), /temporary files in .*: ENOENT.*set TMPDIR/);
+});

@@ -1,0 +1,131 @@
+/**
+ * Checks that kvorum can serve etcd's clients, as far as the two APIs show it. Equal data does not
+ * prove that. The guide lists what only the operator can check.
+ */
+
+import { ALARM_KIND_NAMES } from '../../../../include/kvstore.ts';
+import type { TlsFiles } from '../../../../include/server.ts';
+import { formatByteSize } from '../../../base/byte-size.ts';
+import { messageOf } from '../../../base/errors.ts';
+import { shownUrls } from '../../../base/member-urls.ts';
+import { ClusterService } from '../../../etcd/schema/cluster.ts';
+import { type HttpRequest, sendHttpRequest } from '../../../server/discovery/http-client.ts';
+import type { Invocation } from '../../line/context.ts';
+import { CommandError, ExitCode } from '../../line/errors.ts';
+import { surveyMembers } from '../../line/survey.ts';
+import { type EtcdChannel, EtcdMember, tlsFilesOf } from './etcd-channel.ts';
+import type { Task } from './task.ts';
+
+/** The share of its quota that the store may use. The rest is for the next writes. */
+const QUOTA_SHARE_MAX = 0.9;
+
+/** The advised quota, as a multiple of the store's size. */
+const QUOTA_FACTOR = 2;
+
+const MIB = 1024 * 1024;
+
+/** Something that clients may use, and that depends on a server's settings or release. */
+type Service = {
+  readonly name: string;
+  readonly remedy: string;
+  /** Rejects if the server gives no answer to that. */
+  readonly isServed: (origin: string, files: TlsFiles) => Promise<boolean>;
+};
+
+const SERVICES: readonly Service[] = [
+  {
+    name: 'the member list without a valid login',
+    remedy: 'start kvorum with --public-member-list, or clients such as Patroni are locked out',
+    isServed: listsMembersToAnyone,
+  },
+  {
+    name: 'the v3 API as JSON',
+    remedy: 'start kvorum with --enable-grpc-gateway',
+    isServed: (origin, files) =>
+      hasRoute({ method: 'POST', url: `${origin}/v3/maintenance/status`, body: '{}', files }),
+  },
+  {
+    name: 'the v2 API',
+    remedy: 'start kvorum with --enable-v2, or without --no-v2',
+    isServed: (origin, files) => hasRoute({ method: 'GET', url: `${origin}/v2/members`, files }),
+  },
+];
+
+/** Throws if kvorum would reject writes at once or soon. Warns of members that it cannot check. */
+export async function refuseUnwritable(task: Task, { client }: Invocation): Promise<void> {
+  const { alarms, ...reached } = await client.status();
+  const nodes = await surveyMembers(client);
+  for (const { endpoint, status, error } of nodes)
+    if (status === undefined) task.warnOnce(`cannot check kvorum at ${endpoint}: ${error}`);
+  const statuses = [reached, ...nodes.flatMap(({ status }) => status ?? [])];
+  // A member counts only what it has flushed, so the largest size holds for all.
+  const usedBytes = Math.max(...statuses.map(({ dbSizeInUseBytes }) => dbSizeInUseBytes));
+  const quotaBytes = Math.min(...statuses.map((status) => status.quotaBytes));
+  const disarm = 'run `kvorum alarm disarm`';
+  if (usedBytes > QUOTA_SHARE_MAX * quotaBytes) {
+    const [used, quota] = [usedBytes, quotaBytes].map(formatByteSize);
+    const what = `kvorum uses ${used} of its quota of ${quota}`;
+    const advisedBytes = Math.ceil((QUOTA_FACTOR * usedBytes) / MIB) * MIB;
+    const flag = `--quota-backend-bytes ${advisedBytes} (--quota-bytes for \`kvorum serve\`)`;
+    throw new CommandError(ExitCode.Error, `${what}: restart it with ${flag}, and ${disarm}`);
+  }
+  const [alarm] = alarms;
+  if (alarm === undefined) return;
+  const what = `kvorum has a ${ALARM_KIND_NAMES[alarm.kind]} alarm of node ${alarm.nodeId}`;
+  throw new CommandError(ExitCode.Error, `${what}: resolve that, and ${disarm}`);
+}
+
+/** Warns of what etcd offers its clients and kvorum does not. Perhaps no client needs it. */
+export async function warnOfMissingServices(
+  task: Task,
+  kvorum: Invocation,
+  channel: EtcdChannel,
+): Promise<void> {
+  const etcd = channel.member();
+  const { members } = await etcd.call(ClusterService.MemberList);
+  const urls = (await kvorum.client.members()).members.flatMap((member) =>
+    shownUrls(member, kvorum.scheme).clientUrls.slice(0, 1),
+  );
+  if (urls.length < members.length) {
+    const what = `etcd has ${members.length} members, and kvorum ${urls.length} with a client port`;
+    task.warnOnce(`${what}: make sure that every client knows an address that kvorum takes over`);
+  }
+  const offered: Service[] = [];
+  for (const service of SERVICES) {
+    // etcd may serve HTTP only on a port that the command does not know.
+    const isServed = service.isServed(etcd.origin, channel.options.files ?? {}).catch(() => false);
+    if (await isServed) offered.push(service);
+  }
+  const files = tlsFilesOf(kvorum.settings.tls);
+  const compareWith = async (url: string): Promise<void> => {
+    for (const { name, remedy, isServed } of offered) {
+      const isMissing = await isServed(url, files).then(
+        (isFound) => !isFound,
+        (error: unknown) => {
+          const why = messageOf(error instanceof Error ? (error.cause ?? error) : error);
+          task.warnOnce(`cannot check that kvorum at ${url} serves ${name}, as etcd does: ${why}`);
+        },
+      );
+      if (isMissing) task.warnOnce(`etcd serves ${name}, and kvorum at ${url} does not: ${remedy}`);
+    }
+  };
+  await Promise.all(urls.map(compareWith));
+}
+
+/** Sends a token, because a client certificate would otherwise count as a login. */
+async function listsMembersToAnyone(origin: string, files: TlsFiles): Promise<boolean> {
+  const member = new EtcdMember(origin, { origins: [origin], files, token: 'invalid' });
+  try {
+    await member.call(ClusterService.MemberList);
+    return true;
+  } catch (error) {
+    if (messageOf(error).includes('invalid auth token')) return false;
+    throw error;
+  } finally {
+    member.close();
+  }
+}
+
+async function hasRoute(request: HttpRequest): Promise<boolean> {
+  return (await sendHttpRequest(request)).status !== 404;
+}
