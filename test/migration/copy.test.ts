@@ -337,12 +337,11 @@ t.test('the hashes of the offline method agree, also after a compaction and a wr
 });
 
 t.test('a cutover to a copy that is nearly full is refused, with the quota to set', async (t) => {
-  const { cluster, client, endpoint, etcd, start, run, migrate } = await startPair(
-    t,
-    [],
-    ['--quota-bytes=1MiB'],
-  );
+  const { cluster, client, endpoint, etcd, start, run, migrate } = await startPair(t);
   await putKeys(etcd, [0, 10_000]);
+  await migrate('--until-equal');
+  await cluster.kill(0);
+  await cluster.start(0, ['--quota-bytes=1MiB']);
   const follower = start(`migrate --from ${endpoint}`);
   await follower.printed('equal at revision');
   await follower.stop('SIGINT');

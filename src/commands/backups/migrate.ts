@@ -4,6 +4,8 @@
  */
 
 import type { ArgumentsCamelCase, InferredOptionTypes } from 'yargs';
+import { ErrorCode } from '../../../include/rpc.ts';
+import { hasCode } from '../../base/errors.ts';
 import { rejectPositionals } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { type CommandContext, completeLogin, openInvocation } from '../line/context.ts';
@@ -140,6 +142,7 @@ function migrate(context: CommandContext, argv: Argv, clusters: Clusters): Promi
     inOneHistory(clusters.kvorum.client, outer, async (signal) => {
       const { abortCutover, compareOnly, cutOver, follow } = await import('./migrate/runner.ts');
       const { Task } = await import('./migrate/task.ts');
+      const { refuseUnwritable } = await import('./migrate/readiness.ts');
       const task = new Task(context.terminal, signal, argv.verify === true || argv.abort === true);
       try {
         if (argv.verify) return await compareOnly(task, clusters);
@@ -148,6 +151,10 @@ function migrate(context: CommandContext, argv: Argv, clusters: Clusters): Promi
         const abortCommand = abortCommandOf(argv);
         const discardsV2Keys = argv['discard-v2-keys'] === true;
         return await cutOver(task, clusters, { abortCommand, discardsV2Keys });
+      } catch (error) {
+        // A full kvorum has rejected a replay before the check could name the quota to set.
+        if (hasCode(error, ErrorCode.NoSpace)) await refuseUnwritable(task, clusters.kvorum);
+        throw error;
       } finally {
         task.stop();
       }
