@@ -46,7 +46,7 @@ async function moveAndReturn(t: Test, site: Site, settle: (unit: Unit) => Promis
   await t.rejects(abort, /kvorum itself serves/);
   const members = await site.run('etcdctl --endpoints $ETCD $TLS member list');
   for (const url of site.urls('etcd')) t.match(members, url, "kvorum advertises etcd's address");
-  site.prepareWayBack();
+  site.prepareRollback();
   await site.run(guideBlock('back.db'));
   await settle('etcd');
   await site.run(guideBlock('rm back.db'));
@@ -193,14 +193,14 @@ t.test('a Go client keeps its lock and its permissions on a tuned etcd', needs('
   t.ok(holder.child.isRunning, 'its session and its watch are open');
 });
 
-t.test('the way back lets no client reach an etcd that has not the data of kvorum', async (t) => {
+t.test('a rollback lets no client reach an etcd whose data differs from kvorum', async (t) => {
   const site = await Site.start(t, { walDirectory: 'etcd-wal' });
   const etcdctl = 'etcdctl --endpoints $ETCD $TLS --command-timeout 60s';
   for (let count = 0; count < 5; count += 1) await site.run(`${etcdctl} put owner old`);
   await site.startCopy();
   await site.run(`${guideBlock('--cutover')} && ${etcdctl} put owner new`);
   const old = site.etcdDirectories;
-  site.prepareWayBack();
+  site.prepareRollback();
   for (const directories of [[site.etcdDirectories[0]!, old[1]!], old]) {
     site.etcdDirectories = directories;
     const { code, output } = await site.spawn(guideBlock('back.db')).outcome();

@@ -157,8 +157,8 @@ export class Site {
     return child.errorOutput;
   }
 
-  /** Gives etcd's units the directories that the guide's way back restores into. */
-  prepareWayBack(): void {
+  /** Gives etcd's units the directories into which the guide's rollback restores. */
+  prepareRollback(): void {
     const flags = guideBlock('back.db').matchAll(/(--(?:data|wal)-dir) \/var\/lib\/(\S+)/g);
     this.etcdDirectories = Array.from(flags, ([, name, path]) => `${name}=${path}`);
   }

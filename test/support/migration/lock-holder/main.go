@@ -32,7 +32,7 @@ func main() {
 		Username:  os.Args[5],
 		Password:  os.Args[6],
 	}))
-	// The session must outlast the pause of the way back, also on a busy machine.
+	// The session must outlast the pause of the rollback, also on a busy machine.
 	session := must(concurrency.NewSession(client, concurrency.WithTTL(180)))
 	lock := concurrency.NewMutex(session, "app/lock")
 	must(0, lock.Lock(context.Background()))
