@@ -20,7 +20,7 @@ async function listen(t: Test, server: Server): Promise<string> {
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
-/** Starts a member that gives every call an empty response, or the error of etcd 3.5's learners. */
+/** Starts a member that gives every call an empty response, or the error of etcd 3.6's learners. */
 function startMember(t: Test, role: 'voter' | 'learner', requests: Buffer[] = []) {
   const server = createServer().on('stream', (stream) => {
     stream.on('error', () => {});
