@@ -127,14 +127,14 @@ export type ByteMap = {
    */
   readonly countSome: (table: Table, bounds: ScanBounds, countMax: number) => PartialCount;
   /**
-   * Prefetches the first `countMax` pairs within bounds from disk on another thread, so that a
-   * following scan does not block on I/O.
-   * @returns the first key after them, or undefined if there is none within bounds
+   * Fetches about the first `bytesMax` of the pairs within bounds from disk, on other threads, so
+   * that an ascending scan does not block on I/O. Never rejects.
+   * @returns the first key after them, or undefined if there is nothing more to fetch
    */
   readonly readAhead: (
     table: Table,
     bounds: ScanBounds,
-    countMax: number,
+    bytesMax: number,
   ) => Promise<Buffer | undefined>;
   /** Reads the pages of these keys from disk on another thread. Never rejects. */
   readonly prefetch: (table: Table, keys: readonly Buffer[]) => Promise<void>;

@@ -295,6 +295,8 @@ export type LongRead<T> = {
    * again, and Compacted if the revision has been compacted meanwhile.
    */
   readonly step: () => T | ErrorCode | undefined;
+  /** Returns a promise if the next step would block on the disk until that resolves. */
+  readonly fetching?: () => Promise<void> | undefined;
   /** Returns the approximate memory of the partial result. */
   readonly heldBytes: () => number;
 };

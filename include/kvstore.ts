@@ -164,6 +164,8 @@ export type SnapshotReader = {
   readonly revision: number;
   /** The size of each table. */
   readonly sizes: readonly TableSize[];
+  /** Returns a promise to wait for before `next`, if that would block on the disk. */
+  readonly readAhead: () => Promise<void> | undefined;
   /**
    * Returns the next chunk of up to SNAPSHOT_CHUNK_BYTES, or undefined at the end. The caller owns
    * the buffer, and may supply one of that size. Takes about 1 ms.

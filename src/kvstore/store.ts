@@ -9,6 +9,7 @@
 import {
   type AppliedPosition,
   type BulkLoad,
+  type ByteMap,
   type ByteMapSnapshot,
   type FinishedDeletion,
   FLUSH_BYTES,
@@ -24,6 +25,7 @@ import { supports } from '../../include/rpc.ts';
 import { assert } from '../base/assert.ts';
 import { createAuth } from './auth/store-auth.ts';
 import { Halt } from './halt-on-corruption.ts';
+import { ReadAhead } from './map/read-ahead.ts';
 import { leaseStages, readStages, runStages } from './prefetch.ts';
 import { countLeasesWithin } from './reads/lease-batch.ts';
 import { hashState } from './snapshots/hash.ts';
@@ -53,13 +55,13 @@ import {
   isSweepAwaited,
   isSweepHeld,
   isSwept,
+  sweepBounds,
   sweptRevision,
 } from './writes/compaction.ts';
 import { createCopy } from './writes/copy.ts';
 import { deleteRange, deleteStep, touches, touchesLease } from './writes/deletions.ts';
 import { downgrade, inferDowngrade, raiseClusterVersion } from './writes/downgrade.ts';
 import { checkpointLeases, expire, grantLease, revokeLease } from './writes/leases.ts';
-import { ReadAhead } from './writes/read-ahead.ts';
 import {
   endNamedSession,
   findSession,
@@ -210,7 +212,8 @@ class OpenStore {
   #dirtySinceMs: number | undefined;
   /** Whether a deletion or compaction step has run since the last flush began. */
   #hasStepped = false;
-  readonly #readAhead = new ReadAhead();
+  /** The read-ahead of the sweep of this map, up to this revision. */
+  #sweep: { map: ByteMap; compactRevision: number; ahead: ReadAhead } | undefined;
   readonly #exports = new Set<SnapshotStream>();
   /** The map of a snapshot being received, or received and waiting to be installed. */
   #incoming: BulkLoad | undefined;
@@ -248,7 +251,11 @@ class OpenStore {
   }
 
   readAhead(): Promise<void> | undefined {
-    return this.#hasCompactable() ? this.#readAhead.run(this.state) : undefined;
+    if (!this.#hasCompactable()) return undefined;
+    const { map, compactRevision } = this.state;
+    if (this.#sweep?.map !== map || this.#sweep.compactRevision !== compactRevision)
+      this.#sweep = { map, compactRevision, ahead: new ReadAhead(map) };
+    return this.#sweep.ahead.before(Table.Revisions, sweepBounds(this.state));
   }
 
   compactStep(): boolean {
@@ -256,10 +263,7 @@ class OpenStore {
     // Synced watches must receive the applied events before compaction removes any of them.
     if (!this.watches.notify()) return true;
     this.#hasStepped = true;
-    const end = this.#readAhead.endOf(this.state);
-    const swept = this.halt.change(() => compactStep(this.state, end));
-    this.#readAhead.adjustSize(swept);
-    this.compactedCount += swept.removedCount;
+    this.compactedCount += this.halt.change(() => compactStep(this.state));
     return !isSwept(this.state);
   }
 
@@ -300,10 +304,12 @@ class OpenStore {
     const [view] = views;
     if (view === undefined) throw this.state.map.corruption();
     const stream = new SnapshotStream(view);
+    const ahead = new ReadAhead(this.state.map);
     this.#exports.add(stream);
     return {
       ...positionOf(view),
       sizes: view.sizes,
+      readAhead: () => stream.readAhead(ahead),
       next: (buffer) => stream.next(buffer),
       rewind: () => stream.rewind(),
       close: () => {

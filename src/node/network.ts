@@ -532,6 +532,7 @@ export class Network {
             meta: reader.applied,
             nextChunk: async () => {
               await new Promise<void>((resolve) => void clock.soon(resolve));
+              await reader.readAhead();
               const chunk = reader.next();
               peer.snapshotSentBytes += chunk?.length ?? 0;
               peer.snapshotSizeBytes = Math.max(peer.snapshotSizeBytes, peer.snapshotSentBytes);

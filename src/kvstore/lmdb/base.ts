@@ -35,17 +35,22 @@ import { isEmptyRange, type PairCursor } from '../map/pair-cursor.ts';
 import type { SharedRecords } from '../map/slabs.ts';
 import { checkMapGrowth } from './address-space.ts';
 import { CHECKSUM_BYTES, CorruptionTracker } from './checksum.ts';
+import { fetchPages } from './fetch-pages.ts';
 import { checkSameFile, identifyFile } from './file-identity.ts';
+import { onIoThread } from './io-threads.ts';
 import { PageFaults } from './page-faults.ts';
 import { META_PAGES } from './pages.ts';
 import { type FullDiskRetry, reserve, transactionBytesMax } from './preallocate.ts';
 import { scrubLeaf } from './scrub.ts';
-import { type LmdbTrees, storedChecksum, type Tree } from './trees.ts';
+import { type LmdbTrees, storedChecksum, TREE_NAMES, type Tree } from './trees.ts';
 import { estimateFlushBytes, needsWriteBack, withWriteBack } from './write-back.ts';
 import { LmdbWriter } from './writer.ts';
 
 /** Keys skipped by the first probe of a count. For a shorter range, that probe is wasted. */
 const COUNT_PROBE_KEYS_MIN = 64;
+
+/** Keys that one I/O thread looks up at a time. A longer prefetch is that of a list. */
+const PREFETCH_KEYS_MAX = 64;
 
 /**
  * LMDB error codes (lmdb.h) that mean corrupt pages during a write: page not found, corrupted, not
@@ -93,7 +98,7 @@ class LmdbBase implements LmdbFileBase {
   /** The size of the Revisions table; updated with #size. */
   #revisionsBytes = 0;
   /** Prefetches in flight on other threads. */
-  readonly #prefetches = new Set<Promise<void>>();
+  readonly #prefetches = new Set<Promise<unknown>>();
   /** Started by the first write, because a read-only store needs no writer. */
   #writer: LmdbWriter | undefined;
   #isWriting = false;
@@ -140,15 +145,17 @@ class LmdbBase implements LmdbFileBase {
     return this.#view.countSome(table, bounds, countMax);
   };
 
-  readonly readAhead: MapBase['readAhead'] = async (table, bounds, countMax) => {
-    const keys = this.#view.keys(table, bounds, countMax + 1);
-    const nextKey = keys.length > countMax ? keys.pop() : undefined;
-    await this.prefetch(table, keys);
-    return nextKey;
-  };
+  readonly readAhead: MapBase['readAhead'] = (table, bounds, bytesMax) =>
+    fetchPages(this.#path, TREE_NAMES.get(table)!, bounds, bytesMax);
 
   readonly prefetch: MapBase['prefetch'] = async (table, keys) => {
-    const prefetching = this.#file.trees[table]!.prefetch([...keys]);
+    const tree = this.#file.trees[table]!;
+    const reads: Promise<void>[] = [];
+    for (let start = 0; start < keys.length; start += PREFETCH_KEYS_MAX) {
+      const part = keys.slice(start, start + PREFETCH_KEYS_MAX);
+      reads.push(onIoThread(() => tree.prefetch(part), keys.length <= PREFETCH_KEYS_MAX));
+    }
+    const prefetching = Promise.all(reads);
     this.#prefetches.add(prefetching);
     await prefetching;
     this.#prefetches.delete(prefetching);
@@ -301,12 +308,6 @@ class View implements ByteMapSnapshot {
       const pairs = tree.getRange(rangeOptions(bounds, this.#transaction))[Symbol.iterator]();
       return new LmdbCursor(pairs, table, lastChecksum, this.#corruptions);
     });
-  };
-
-  /** Returns the first `countMax` keys within bounds. */
-  readonly keys = (table: Table, bounds: ScanBounds, countMax: number): Buffer[] => {
-    const options = { ...rangeOptions(bounds, this.#transaction), limit: countMax };
-    return readPages(this.#corruptions, () => Array.from(this.#trees[table]!.getKeys(options)));
   };
 
   /** LMDB can only count a whole range, so probes of doubling length find where to stop. */

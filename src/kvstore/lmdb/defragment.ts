@@ -20,6 +20,7 @@ import type { DefragmentControl, Table } from '../../../include/kvstore.ts';
 import { assert } from '../../base/assert.ts';
 import { freeGradually } from '../../base/free-gradually.ts';
 import { ALL_PAIRS } from '../map/pair-cursor.ts';
+import { ReadAhead } from '../map/read-ahead.ts';
 import type { SharedRecords } from '../map/slabs.ts';
 import { createLmdbBase, type LmdbFileBase } from './base.ts';
 import { createBulkLoader, type LmdbBulkLoader } from './bulk-load.ts';
@@ -45,6 +46,7 @@ export function copyDirectoryOf(storeFile: string): string {
 export class DefragmentedCopy {
   readonly path: string;
   readonly #source: LmdbFileBase;
+  readonly #ahead: ReadAhead;
   readonly #control: DefragmentControl;
   readonly #directory: string;
   /** Open files, kept so that their blocks can be freed gradually. */
@@ -61,6 +63,7 @@ export class DefragmentedCopy {
     this.#directory = copyDirectoryOf(storeFile);
     this.path = join(this.#directory, 'store.lmdb');
     this.#source = source;
+    this.#ahead = new ReadAhead(source);
     this.#control = control;
   }
 
@@ -146,6 +149,7 @@ export class DefragmentedCopy {
     if (last === undefined) return;
     let from: Buffer | undefined = ALL_PAIRS.from;
     while (from !== undefined && from.compare(last) <= 0) {
+      await this.#ahead.before(table, { ...ALL_PAIRS, from });
       await this.#control.pause();
       this.#throwIfFailed();
       from = this.#loadStep(table, from, loader);

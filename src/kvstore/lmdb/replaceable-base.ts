@@ -81,8 +81,8 @@ export class ReplaceableBase implements MapBase {
   readonly cursor: MapBase['cursor'] = (table, bounds) => this.#file.base.cursor(table, bounds);
   readonly countSome: MapBase['countSome'] = (table, bounds, countMax) =>
     this.#file.base.countSome(table, bounds, countMax);
-  readonly readAhead: MapBase['readAhead'] = (table, bounds, countMax) =>
-    this.#file.base.readAhead(table, bounds, countMax);
+  readonly readAhead: MapBase['readAhead'] = (table, bounds, bytesMax) =>
+    this.#file.base.readAhead(table, bounds, bytesMax);
   readonly prefetch: MapBase['prefetch'] = (table, keys) => this.#file.base.prefetch(table, keys);
   readonly isReadingFromDisk = (): boolean => this.#file.base.isReadingFromDisk();
   readonly refresh: MapBase['refresh'] = () => this.#file.base.refresh();

@@ -35,6 +35,7 @@ import {
   type VisitDeleted,
 } from './pair-cursor.ts';
 import { countLong, LongKeyCursor } from './piece-walk.ts';
+import { ReadAhead } from './read-ahead.ts';
 import { SlabPool } from './slab-pool.ts';
 import { NO_ENTRY } from './sorted-entries.ts';
 
@@ -54,7 +55,7 @@ export function createLayeredMap(base: MapBase): ByteMap {
     scan: (table, bounds, visit, visitDeleted) => map.scan(table, bounds, visit, visitDeleted),
     count: (table, bounds) => map.countSome(table, bounds, Number.POSITIVE_INFINITY).count,
     countSome: (table, bounds, countMax) => map.countSome(table, bounds, countMax),
-    readAhead: (table, bounds, countMax) => base.readAhead(table, bounds, countMax),
+    readAhead: (table, bounds, bytesMax) => base.readAhead(table, bounds, bytesMax),
     prefetch: (table, keys) =>
       base.prefetch(
         table,
@@ -89,6 +90,7 @@ class LayeredMap {
   /** Whether the base has long keys; undefined if not checked since the last commit. */
   #baseHasLongKeys: boolean | undefined;
   #scans = 0;
+  #scrubAhead: ReadAhead | undefined;
   isClosed = false;
 
   constructor(base: MapBase) {
@@ -205,9 +207,15 @@ class LayeredMap {
     return withLongKeys(this.#base.snapshot());
   }
 
-  /** Scrubs one step of the base. Makes no progress while a flush is in flight. */
+  /** Scrubs one step of the base. Makes no progress during a flush, or without its pages. */
   scrub(place: ScrubPosition): ScrubStep {
-    return this.#flushing === undefined ? this.#base.scrub(place) : { next: place, readBytes: 0 };
+    this.#scrubAhead ??= new ReadAhead(this.#base);
+    const fetching = this.#scrubAhead.before(place.table, { ...ALL_PAIRS, from: place.from });
+    if (this.#flushing !== undefined || fetching !== undefined)
+      return { next: place, readBytes: 0 };
+    const step = this.#base.scrub(place);
+    if (step.next === undefined) this.#scrubAhead = undefined;
+    return step;
   }
 
   async close(): Promise<void> {

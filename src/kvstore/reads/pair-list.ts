@@ -50,6 +50,14 @@ export class PairList {
     this.#bytesMax = bytesMax;
   }
 
+  /** Estimates how many more pairs are read, within `sizeBytes`, from the size of those so far. */
+  countWithin(sizeBytes: number): number {
+    const { limit, pageBytes } = this.#request;
+    const leftBytes = pageBytes > 0 ? Math.min(sizeBytes, pageBytes - this.pairBytes) : sizeBytes;
+    const count = Math.floor((leftBytes * this.count) / this.pairBytes) + 1;
+    return limit > 0 ? Math.min(count, limit - this.count) : count;
+  }
+
   /** Adds the next candidate that passed the filters. Returns whether more are wanted. */
   add(state: StoreState, candidate: Candidate): boolean {
     const { limit, pageBytes, keysOnly, hold } = this.#request;

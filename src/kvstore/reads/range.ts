@@ -29,6 +29,7 @@ import { isLogicallyDeleted } from './live-keys.ts';
 import { hasFilter, PAIR_BYTES, PairList, passes } from './pair-list.ts';
 import { orderOf, sortCandidates } from './sort.ts';
 import { runAll, type StepBudget, type Steps, spendBytes, yieldIfSpent } from './steps.ts';
+import { valuesAhead } from './values-ahead.ts';
 import { walkKeys } from './visit-keys.ts';
 
 /**
@@ -160,7 +161,9 @@ function* readInOrder(
   };
   const isReverse = request.sortOrder === SortOrder.Descend;
   const inOrder = isReverse ? ranges.map(reversed).reverse() : ranges;
-  if (!(yield* walkKeys(budget, inOrder, revision, take))) pairs.errorCode = ErrorCode.Compacted;
+  const prepare = request.keysOnly ? undefined : valuesAhead(budget, pairs);
+  const isComplete = yield* walkKeys(budget, inOrder, revision, take, prepare);
+  if (!isComplete) pairs.errorCode = ErrorCode.Compacted;
   return pairs.hasMore ? undefined : visited;
 }
 

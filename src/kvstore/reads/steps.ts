@@ -6,7 +6,13 @@
  * one revision throughout, and call `pace.state()` again after each yield.
  */
 
-import { OLD_KEY_BYTES_MAX } from '../../../include/kvstore.ts';
+import {
+  type LongRead,
+  OLD_KEY_BYTES_MAX,
+  type ScanBounds,
+  type Table,
+} from '../../../include/kvstore.ts';
+import type { ReadAhead } from '../map/read-ahead.ts';
 import type { StoreState } from '../state/store-state.ts';
 
 /** Reading this many bytes of values costs as much as visiting one key. */
@@ -29,6 +35,8 @@ export type StepBudget = {
   visitsLeft: number;
   /** The approximate memory of the result so far. A read that collects data adds to it. */
   heldBytes: number;
+  /** Asks the caller to delay the next step until a fetch has ended. Absent if it cannot wait. */
+  readonly waitFor?: (fetching: Promise<void>) => void;
 };
 
 /**
@@ -38,14 +46,20 @@ export type StepBudget = {
 export function beginSteps<T>(
   state: () => StoreState,
   read: (budget: StepBudget) => Steps<T>,
-): T | { readonly step: () => T | undefined; readonly heldBytes: () => number } {
-  const budget = { state, visitsLeft: stepVisits(state()), heldBytes: 0 };
+): T | (LongRead<T> & { readonly step: () => T | undefined }) {
+  let fetching: Promise<void> | undefined;
+  const waitFor = (promise: Promise<void>): void => {
+    fetching = promise;
+  };
+  const budget = { state, visitsLeft: stepVisits(state()), heldBytes: 0, waitFor };
   const steps = read(budget);
   const first = steps.next();
   if (first.done === true) return first.value;
   return {
     heldBytes: () => budget.heldBytes,
+    fetching: () => fetching,
     step: () => {
+      fetching = undefined;
       const { done, value } = steps.next();
       return done === true ? value : undefined;
     },
@@ -66,6 +80,24 @@ export function* yieldIfSpent(budget: StepBudget): Steps<void> {
   if (budget.visitsLeft > 0) return;
   yield;
   budget.visitsLeft = stepVisits(budget.state());
+}
+
+/** Yields, and asks the caller to wait for a fetch if there is one. */
+export function* yieldFor(budget: StepBudget, fetching: Promise<void> | undefined): Steps<void> {
+  if (fetching !== undefined) budget.waitFor?.(fetching);
+  yield;
+}
+
+/** Like `yieldIfSpent`, for a pass over `rest`. Its steps stay whole: they read no disk. */
+export function* yieldInPass(
+  budget: StepBudget,
+  ahead: ReadAhead,
+  table: Table,
+  rest: ScanBounds,
+): Steps<void> {
+  if (budget.visitsLeft > 0 || budget.waitFor === undefined) return yield* yieldIfSpent(budget);
+  yield* yieldFor(budget, ahead.before(table, rest));
+  budget.visitsLeft = budget.state().limits.readVisitsMax;
 }
 
 function stepVisits({ limits, map }: StoreState): number {

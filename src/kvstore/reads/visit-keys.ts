@@ -35,6 +35,7 @@ type Batch = {
 /**
  * Visits the keys of ranges until `take` returns false.
  * @param ranges disjoint, in visiting order
+ * @param prepare runs before each slice, with what is left of its range, and may yield
  * @returns false if the revision is compacted
  */
 export function* walkKeys(
@@ -42,10 +43,12 @@ export function* walkKeys(
   ranges: readonly ScanBounds[],
   revision: number,
   take: TakeCandidate,
+  prepare?: (rest: ScanBounds) => Steps<void>,
 ): Steps<boolean> {
   for (const bounds of ranges) {
     let rest: ScanBounds | undefined | typeof STOPPED = bounds;
     while (rest !== undefined) {
+      if (prepare !== undefined) yield* prepare(rest);
       if (isGone(budget.state(), revision)) return false;
       rest = visitKeys(budget, rest, revision, take);
       budget.visitsLeft -= 1;

@@ -10,8 +10,9 @@ import { crc32 } from 'node:zlib';
 import { type HashResult, Table } from '../../../include/kvstore.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
 import { keyAfter } from '../../base/key-prefix.ts';
+import { ReadAhead } from '../map/read-ahead.ts';
 import { findKey } from '../reads/range.ts';
-import { type StepBudget, type Steps, spendBytes, yieldIfSpent } from '../reads/steps.ts';
+import { type StepBudget, type Steps, spendBytes, yieldInPass } from '../reads/steps.ts';
 import { encodeRevisionKey, readCounter } from '../records/key.ts';
 import { isDeletion, NO_VALUE, toKeyValue } from '../records/revision.ts';
 import type { StoreState } from '../state/store-state.ts';
@@ -63,6 +64,7 @@ function* hashUpTo(
 ): Steps<number | undefined> {
   const { compactRevision } = state;
   const to = encodeRevisionKey(revision + 1, 0);
+  const ahead = new ReadAhead(state.map);
   let from = encodeRevisionKey(0, 0);
   let hash = crc32(encodeRevisionKey(revision, 0));
   for (;;) {
@@ -77,7 +79,7 @@ function* hashUpTo(
     });
     if (last === undefined || pace.visitsLeft > 0) return hash;
     from = keyAfter(last);
-    yield* yieldIfSpent(pace);
+    yield* yieldInPass(pace, ahead, Table.Revisions, { from, to, reverse: false });
     if (pace.state() !== state || state.compactRevision !== compactRevision) return undefined;
   }
 }

@@ -12,6 +12,7 @@ import { type ByteMapSnapshot, SNAPSHOT_CHUNK_BYTES, Table } from '../../../incl
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import { keyAfter } from '../../base/key-prefix.ts';
 import { ALL_PAIRS } from '../map/pair-cursor.ts';
+import type { ReadAhead } from '../map/read-ahead.ts';
 import { isDowngradePair } from '../records/cluster-version.ts';
 import { writeCounter } from '../records/key.ts';
 
@@ -82,6 +83,12 @@ export class SnapshotStream {
     this.#pairCount = 0;
     this.#checksum = 0;
     this.#isEnded = false;
+  }
+
+  /** Returns a promise if the pages of the next chunk are still being fetched. */
+  readAhead(ahead: ReadAhead): Promise<void> | undefined {
+    if (this.#isClosed || this.#table >= SNAPSHOT_TABLES.length) return undefined;
+    return ahead.before(this.#tableNow(), { ...ALL_PAIRS, from: this.#from });
   }
 
   /** Releases the view. */

@@ -91,19 +91,13 @@ export function sweepBounds(state: StoreState): ScanBounds & { readonly to: Buff
   return { from, to: encodeRevisionKey(compactRevision + 1, 0), reverse: false };
 }
 
-/** How many revisions and bytes a step visited, and how many revisions it removed. */
-export type Swept = {
-  readonly revisions: number;
-  readonly sizeBytes: number;
-  readonly removedCount: number;
-};
-
 /**
  * Visits up to COMPACT_STEP_REVISIONS_MAX revisions and removes those that they supersede.
- * @param stepEnd the step's exclusive upper bound: a key within sweepBounds
+ * @returns the number of revisions removed
  */
-export function compactStep(state: StoreState, stepEnd: Buffer): Swept {
+export function compactStep(state: StoreState): number {
   const { map, holds } = state;
+  const stepEnd = sweepBounds(state).to;
   const to =
     holds.oldest < readCounter(stepEnd, 0) ? encodeRevisionKey(holds.oldest + 1, 0) : stepEnd;
   const bounds = { ...sweepBounds(state), to, lends: true };
@@ -124,7 +118,7 @@ export function compactStep(state: StoreState, stepEnd: Buffer): Swept {
   state.sweptMain = readCounter(end, 0);
   state.sweptSub = end.readUInt32BE(8);
   if (isAtEnd) goBack(state);
-  return { revisions: visited.length, sizeBytes, removedCount };
+  return removedCount;
 }
 
 /** Moves the sweep's position back by one, because the step did not visit its end key. */

@@ -27,7 +27,7 @@ export type BackgroundHashOptions = {
   readonly isUrgent: () => boolean;
 };
 
-/** Receives the hash, unless it failed, and the milliseconds that it took in its own steps. */
+/** Receives the hash, unless it failed, and the milliseconds that it worked or read the disk. */
 export type OnHashed = (result: HashResult | undefined, busyMs: number) => void;
 
 /** A hash in progress. */
@@ -70,6 +70,18 @@ export class BackgroundHash {
   }
 
   #schedule(run: Run, stepMs: number): void {
+    const { clock } = this.#options;
+    const fetching = run.reading.fetching?.();
+    if (fetching !== undefined) {
+      const beganMs = clock.nowMs();
+      void fetching.then(() => {
+        run.busyMs += clock.nowMs() - beganMs;
+        this.#pace(run, stepMs);
+      });
+    } else this.#pace(run, stepMs);
+  }
+
+  #pace(run: Run, stepMs: number): void {
     const { store, clock, throttle, isUrgent } = this.#options;
     const step = (): void => this.#step(run);
     if (store.isSweepHeld()) {

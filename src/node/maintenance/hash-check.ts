@@ -11,7 +11,13 @@
 
 import { AlarmKind, type HashResult, type Store } from '../../../include/kvstore.ts';
 import type { Log } from '../../../include/log.ts';
-import { type LogIndex, NO_NODE, type NodeId, Role } from '../../../include/node.ts';
+import {
+  CORRUPT_CHECK_MS,
+  type LogIndex,
+  NO_NODE,
+  type NodeId,
+  Role,
+} from '../../../include/node.ts';
 import { FrameType, type HashReport } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
@@ -28,6 +34,9 @@ import { divergedMembers } from './diverged-members.ts';
  * elected.
  */
 const EARLY_FRACTION = 0.1;
+
+/** With the default interval, checks take at most this share of a member's time. */
+const CHECK_SHARE_MAX = 0.02;
 
 /**
  * Requested checks are this many milliseconds apart, plus REQUESTED_GAP_FACTOR times the duration
@@ -105,7 +114,9 @@ export class HashCheck {
     const { corruptCheckMs } = this.#options;
     if (this.#isRequested) return REQUESTED_GAP_MS + REQUESTED_GAP_FACTOR * this.#tookMs;
     if (corruptCheckMs === 0) return Number.POSITIVE_INFINITY;
-    return this.#isEarly ? corruptCheckMs * EARLY_FRACTION : corruptCheckMs;
+    const intervalMs = this.#isEarly ? corruptCheckMs * EARLY_FRACTION : corruptCheckMs;
+    if (corruptCheckMs !== CORRUPT_CHECK_MS) return intervalMs;
+    return Math.max(intervalMs, this.#tookMs / CHECK_SHARE_MAX);
   }
 
   /** Brings the next check forward, because a member has reconnected, possibly after a restart. */

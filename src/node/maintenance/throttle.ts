@@ -10,6 +10,9 @@ import type { Clock } from '../../base/clock.ts';
 /** Milliseconds without serving a request after which a member counts as idle. */
 const IDLE_MS = 10;
 
+/** Milliseconds without a request that `whileBusy` takes for a gap. */
+const GAP_MS = 2;
+
 /** Schedules the steps of background work. */
 export class Throttle {
   readonly #clock: Clock;
@@ -30,13 +33,26 @@ export class Throttle {
    * @param pauseMs the pause to use if the member is busy
    */
   after(pauseMs: number, next: () => void): void {
+    if (this.#quietMs() >= IDLE_MS) this.#clock.soon(next);
+    else this.#clock.after(pauseMs, next);
+  }
+
+  /** Like `after`, but the pause ends as soon as requests leave a gap. */
+  whileBusy(pauseMs: number, next: () => void): void {
+    const sliceMs = Math.min(pauseMs, GAP_MS);
+    if (this.#quietMs() >= GAP_MS) this.#clock.soon(next);
+    else if (sliceMs === pauseMs) this.#clock.after(pauseMs, next);
+    else this.#clock.after(sliceMs, () => this.whileBusy(pauseMs - sliceMs, next));
+  }
+
+  /** Returns the time since a served request was last noticed. */
+  #quietMs(): number {
     const nowMs = this.#clock.nowMs();
     const count = this.#servedCount();
     if (count !== this.#seenCount) {
       this.#seenCount = count;
       this.#seenMs = nowMs;
     }
-    if (nowMs - this.#seenMs >= IDLE_MS) this.#clock.soon(next);
-    else this.#clock.after(pauseMs, next);
+    return nowMs - this.#seenMs;
   }
 }

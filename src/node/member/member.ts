@@ -150,7 +150,7 @@ export class Member implements MemberLoop {
     return new ReadServer({
       context: {
         store,
-        longReads: new LongReads(memory.gatheredBytesMax),
+        longReads: new LongReads(memory.gatheredBytesMax, this.schedulePump),
         memory,
         lessor: background.expiry.lessor,
         v2Clock: writes.v2Clock,

@@ -3,7 +3,7 @@
  * step and the others share the rest round-robin, so a long read does not block a short one.
  *
  * A cancelled read ends. A read whose client has too much unread output neither starts nor
- * continues until the client has caught up.
+ * continues until the client has caught up. Nor does one continue while its pages are fetched.
  *
  * `bufferedBytesMax` bounds the partial results of all reads except the largest runnable one; above
  * that limit only that read continues. A hash or a count buffers nothing, so no read waits for its
@@ -39,7 +39,11 @@ export class LongReads {
 
   readonly #bufferedBytesMax: number;
 
-  constructor(bufferedBytesMax: number = READS_BUFFERED_BYTES_MAX) {
+  readonly #onRunnable: () => void;
+
+  /** @param onRunnable called when the disk has delivered the pages that a read waited for */
+  constructor(bufferedBytesMax: number = READS_BUFFERED_BYTES_MAX, onRunnable = (): void => {}) {
+    this.#onRunnable = onRunnable;
     this.#bufferedBytesMax = bufferedBytesMax;
   }
 
@@ -95,10 +99,22 @@ export class LongReads {
     };
     const step = (): boolean => {
       const result = advance();
-      if (result !== undefined) onEnd(result);
+      if (result === undefined) awaitPages();
+      else onEnd(result);
       return result !== undefined;
     };
-    this.#waiting.push({ flow, id, step, heldBytes: () => reading?.heldBytes() ?? 0 });
+    let isFetching = false;
+    const awaitPages = (): void => {
+      const fetching = reading?.fetching?.();
+      isFetching = fetching !== undefined;
+      void fetching?.then(() => {
+        isFetching = false;
+        this.#onRunnable();
+      });
+    };
+    awaitPages();
+    const own = { isGone: () => flow.isGone(id), isFull: () => isFetching || flow.isFull() };
+    this.#waiting.push({ flow: own, id, step, heldBytes: () => reading?.heldBytes() ?? 0 });
   }
 
   /**

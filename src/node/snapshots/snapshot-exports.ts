@@ -1,12 +1,11 @@
 /**
  * Exports a member's state: to a peer that needs a snapshot, and to clients that take a backup.
  *
- * A backup is throttled. While the member is busy, it pauses after each chunk for PAUSE_FACTOR
- * times the time spent reading it, so that other requests are barely affected. A large backup
- * pauses less in order to finish within TARGET_DURATION_MS, because LMDB reuses no page until then
- * and a busy store's file grows. A backup waits while the client has SNAPSHOT_QUEUED_BYTES unread.
- * Once the file grows beyond the quota, it pauses as little as possible and may be aborted
- * (snapshot-views.ts).
+ * A backup uses the time that requests leave. After each chunk, it pauses for as long as they keep
+ * arriving, up to PAUSE_FACTOR times the time spent reading it. A large backup pauses less in order
+ * to finish within TARGET_DURATION_MS, because LMDB reuses no page until then and a busy store's
+ * file grows. A backup waits while the client has SNAPSHOT_QUEUED_BYTES unread. Once the file grows
+ * beyond the quota, it pauses as little as possible and may be aborted (snapshot-views.ts).
  */
 
 import { crc32 } from 'node:zlib';
@@ -31,7 +30,7 @@ import {
   type ViewLimits,
 } from './snapshot-views.ts';
 
-/** Milliseconds of pause per millisecond spent reading a chunk, while the member is busy. */
+/** Most milliseconds of pause per millisecond spent reading a chunk. */
 const PAUSE_FACTOR = 25;
 
 /** The minimum pause factor, which leaves half of the event loop to other work. */
@@ -157,6 +156,7 @@ export class SnapshotExports {
         await sleep(clock, FULL_PAUSE_MS);
         continue;
       }
+      await reader.readAhead();
       const startMs = clock.nowMs();
       const chunk = this.#next(reader, isPreview);
       if (chunk === undefined && isPreview) {
@@ -182,7 +182,7 @@ export class SnapshotExports {
         PAUSE_FACTOR_MIN * tookMs,
         Math.min(PAUSE_FACTOR * tookMs, untilDueMs),
       );
-      await new Promise<void>((resolve) => throttle.after(pauseMs, resolve));
+      await new Promise<void>((resolve) => throttle.whileBusy(pauseMs, resolve));
     }
   }
 

@@ -68,6 +68,7 @@ export class SnapshotView {
   readonly applied: SnapshotReader['applied'];
   readonly revision: number;
   readonly sizes: SnapshotReader['sizes'];
+  readonly readAhead: SnapshotReader['readAhead'];
   /** Whether the file has grown since the first check and exceeds the quota. */
   isUnderPressure = false;
   readonly #reader: SnapshotReader;
@@ -90,6 +91,7 @@ export class SnapshotView {
     this.applied = reader.applied;
     this.revision = reader.revision;
     this.sizes = reader.sizes;
+    this.readAhead = reader.readAhead;
     this.#reader = reader;
     this.#limits = limits;
     this.#clock = clock;

@@ -73,6 +73,9 @@ export type MemoryLocation = StoreLocation & {
   readonly load: (tables?: Tables) => void;
 };
 
+/** Pairs per read-ahead, whatever their size, so that a small store has several windows. */
+const WINDOW_PAIRS = 16;
+
 /** How a base behaves when its pages are not cached. */
 type DiskReads = Pick<MapBase, 'isReadingFromDisk' | 'prefetch'>;
 
@@ -216,8 +219,8 @@ class MemoryBase implements MapBase {
     return { count, rest };
   };
 
-  readonly readAhead: MapBase['readAhead'] = async (table, bounds, countMax) => {
-    const { rest } = this.countSome(table, bounds, countMax);
+  readonly readAhead: MapBase['readAhead'] = async (table, bounds) => {
+    const { rest } = this.countSome(table, bounds, WINDOW_PAIRS);
     return rest;
   };
 

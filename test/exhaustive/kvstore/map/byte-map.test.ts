@@ -106,20 +106,20 @@ for (const home of HOMES) {
     await t.resolves(Promise.all([map.prefetch(Table.Keys, keys), map.close()]));
   });
 
-  t.test(`${home.name}: read-ahead returns the first key that it did not prefetch`, async (t) => {
+  t.test(`${home.name}: read-ahead returns the first key that it did not fetch`, async (t) => {
     const map = await (await home.create(t)).open();
-    for (const key of ['a', 'b', 'c', 'd']) {
-      map.put(Table.Revisions, Buffer.from(key), Buffer.alloc(10_000, key));
-    }
+    const keys = Array.from({ length: 100 }, (_, slot) => Buffer.of(slot + 1));
+    for (const key of keys) map.put(Table.Revisions, key, Buffer.alloc(10_000, key));
     await map.flush();
-    const bounds = { from: Buffer.from('b'), to: Buffer.from('d'), reverse: false };
-    t.equal(String(await map.readAhead(Table.Revisions, bounds, 1)), 'c');
-    t.equal(await map.readAhead(Table.Revisions, bounds, 2), undefined);
-    const empty = { ...bounds, from: Buffer.from('bb'), to: Buffer.from('bc') };
-    t.equal(await map.readAhead(Table.Revisions, empty, 2), undefined);
-    const reading = map.readAhead(Table.Revisions, { ...bounds, to: undefined }, 3);
+    const bounds = { from: keys[10]!, to: keys[90]!, reverse: false };
+    const end = await map.readAhead(Table.Revisions, bounds, 160_000);
+    t.strictSame(end, keys[26]);
+    const rest = { ...bounds, from: keys[80]! };
+    t.equal(await map.readAhead(Table.Revisions, rest, 160_000), undefined);
+    t.equal(await map.readAhead(Table.Leases, bounds, 160_000), undefined, 'an empty table');
+    const reading = map.readAhead(Table.Revisions, bounds, 160_000);
     await map.close();
-    t.equal(await reading, undefined, 'close waits for reads in progress');
+    await t.resolves(reading, 'the map may be closed meanwhile');
   });
 
   t.test(`${home.name}: installing the incoming map replaces the current one`, async (t) => {

@@ -48,3 +48,23 @@ t.test('on an idle member the next step runs in the next event-loop iteration', 
   await nextTurn();
   t.equal(state.stepCount, 3, 'the member is busy again');
 });
+
+t.test('a pause while the member is busy ends at the first gap between requests', async (t) => {
+  const clock = new ManualClock();
+  let [servedCount, stepCount] = [1, 0];
+  const throttle = new Throttle(clock, () => servedCount);
+  const pauseFor = async (busyMs) => {
+    const [beganMs, before] = [clock.nowMs(), stepCount];
+    servedCount += 1;
+    throttle.whileBusy(50, () => (stepCount += 1));
+    while (stepCount === before) {
+      if (clock.nowMs() - beganMs < busyMs) servedCount += 1;
+      clock.advance(1);
+      await nextTurn();
+    }
+    return clock.nowMs() - beganMs;
+  };
+  t.equal(await pauseFor(0), 2);
+  t.equal(await pauseFor(10), 12);
+  t.equal(await pauseFor(1_000), 50);
+});

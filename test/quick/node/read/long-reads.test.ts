@@ -215,3 +215,30 @@ t.test(
     t.ok(most <= 8, `${most} results at once`);
   },
 );
+
+t.test(
+  'a read takes no step while its pages are fetched, and can still be cancelled',
+  async (t) => {
+    let runnableCount = 0;
+    const longReads = new LongReads(undefined, () => (runnableCount += 1));
+    let fetch = Promise.withResolvers<void>();
+    const read = { ...readOf(10), fetching: () => fetch.promise };
+    let isGone = false;
+    const results: unknown[] = [];
+    const flow = { ...NO_FLOW_CONTROL, isGone: () => isGone };
+    longReads.add(
+      flow,
+      1,
+      () => read,
+      (result) => results.push(result),
+    );
+    t.equal(longReads.step(), false);
+    fetch.resolve();
+    await fetch.promise;
+    fetch = Promise.withResolvers();
+    t.strictSame([runnableCount, longReads.step(), longReads.step()], [1, true, false]);
+    isGone = true;
+    longReads.step();
+    t.strictSame([read.taken(), results], [1, [ErrorCode.Cancelled]]);
+  },
+);

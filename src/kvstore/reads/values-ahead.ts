@@ -1,0 +1,48 @@
+/**
+ * Fetches the values of a list before it reads them. They are stored in the order of their
+ * revisions, so in a store that is not in memory, each costs a disk read of its own.
+ */
+
+import { type ScanBounds, Table } from '../../../include/kvstore.ts';
+import { headKey } from '../records/key.ts';
+import { isWithin } from './live-keys.ts';
+import type { PairList } from './pair-list.ts';
+import { type StepBudget, type Steps, yieldFor } from './steps.ts';
+
+/** The most values and bytes per fetch. */
+const VALUES_MAX = 512;
+const FETCH_BYTES = 4 * 1024 * 1024;
+
+/** A pair costs at least this many visits: one for its key, and one for its value. */
+const PAIR_VISITS = 2;
+
+/**
+ * Returns the `prepare` of a walk that adds its keys to `pairs`. The first step fetches nothing,
+ * because it shows the size of the values, and its own were fetched before the read began.
+ */
+export function valuesAhead(
+  budget: StepBudget,
+  pairs: PairList,
+): ((rest: ScanBounds) => Steps<void>) | undefined {
+  if (budget.waitFor === undefined) return undefined;
+  let isCold = false;
+  /** The keys whose values have been fetched and not read. */
+  let keys: Buffer[] = [];
+  return function* (rest) {
+    const { map, limits } = budget.state();
+    isCold ||= pairs.count > 0 && map.isReadingFromDisk();
+    if (!isCold) return;
+    keys = keys.filter((key) => isWithin(rest, key));
+    if (keys.length === 0) {
+      const countMax = Math.min(VALUES_MAX, pairs.countWithin(FETCH_BYTES));
+      const heads: Buffer[] = [];
+      const add = (key: Buffer, record?: Buffer): boolean => {
+        if (record !== undefined) heads.push(headKey(record));
+        return keys.push(key) < countMax;
+      };
+      map.scan(Table.Keys, rest, add, add);
+      yield* yieldFor(budget, map.prefetch(Table.Revisions, heads));
+    }
+    budget.visitsLeft = Math.min(limits.readVisitsMax, PAIR_VISITS * Math.max(1, keys.length));
+  };
+}
