@@ -31,7 +31,7 @@ export async function readRange(
     client.send(options, () => ({ type: FrameType.Range, body: body() }));
   let whole: RangeRequest;
   try {
-    return await read(() => rangeRequest(key, options));
+    return withoutChecksum(await read(() => rangeRequest(key, options)));
   } catch (error) {
     if (!hasCode(error, ErrorCode.ReplyTooLarge)) throw error;
     whole = rangeRequest(key, options);
@@ -44,9 +44,15 @@ export async function readRange(
     first ??= page;
     kvs.push(...page.kvs);
     const next = rangeAfter(rest, page);
-    if (next === undefined) return { ...first, kvs, more: page.more };
+    if (next === undefined) return { ...withoutChecksum(first), kvs, more: page.more };
     rest = next;
   }
+}
+
+function withoutChecksum(reply: RangeReply): RangeReply {
+  if (reply.filterChecksum === undefined) return reply;
+  const { filterChecksum: _, ...rest } = reply;
+  return rest;
 }
 
 /** Reads a range page by page. A rate limit can reject the first page, and delays the others. */
@@ -62,10 +68,10 @@ export async function* readPages(
 
   let reply = await readPage(first);
   const revision = first.revision > 0 ? first.revision : reply.revision;
-  yield { revision, kvs: reply.kvs };
-  for (let rest = rangeAfter(first, reply); rest; rest = rangeAfter(rest, reply)) {
+  for (let rest = rangeAfter(first, reply); ; rest = rangeAfter(rest, reply)) {
+    yield { revision, kvs: reply.kvs };
+    if (rest === undefined) return;
     const next = rest;
     reply = await outwaitRateLimit(client, options.signal, () => readPage(next));
-    yield { revision, kvs: reply.kvs };
   }
 }

@@ -169,6 +169,11 @@ t.test('a filtered range fails if a permission is missing for one of its pages',
   await t.rejects(grpc.start(KVService.RangeStream, BIG, { token }).rest(), /status 3/);
   hideForOnePage();
   await t.rejects(app.range('big/', { prefix: true, serializable: true }), /permissions changed/);
+  hideForOnePage();
+  const pages = app.pages('big/', { prefix: true, serializable: true })[Symbol.asyncIterator]();
+  await pages.next();
+  await t.rejects(pages.next(), /permissions changed/, 'before the page is used');
+  t.notOk('filterChecksum' in (await app.range('big/', { prefix: true, limit: 1 })));
 
   aroundNextPage(
     () => root.addRole('other'),
