@@ -113,8 +113,9 @@ export class Http2Stream implements Unread {
     this.outbox.all.retain(bytes);
   }
 
-  /** Calls back once nothing refers to the bytes written so far, unless the connection fails. */
+  /** Calls back once nothing refers to the bytes written so far, unless the stream is aborted. */
   afterSent(onDone: () => void): void {
+    if (this.isEnded) return;
     this.#onSent ??= [];
     this.#onSent.push(onDone);
     if (this.queuedBytes === 0) this.#onEmpty();
@@ -207,7 +208,8 @@ export class Http2Stream implements Unread {
     this.#addQueued(-this.queuedBytes);
     while (this.#waiting?.peek() !== undefined) this.outbox.all.release(this.#waiting.shift()!);
     this.#waiting = undefined;
-    this.#onEmpty();
+    // On a stalled socket, these callbacks would keep buffers that no longer count as unread.
+    this.#onSent = undefined;
     this.#owner.onEnded(this);
   }
 }

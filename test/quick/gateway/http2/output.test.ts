@@ -2,9 +2,12 @@ import { randomBytes } from 'node:crypto';
 import { buffer } from 'node:stream/consumers';
 import t from 'tap';
 import { createRandom } from '../../../../src/base/random.ts';
+import { Outbox, Outboxes } from '../../../../src/gateway/calls/outbox.ts';
 import { Output } from '../../../../src/gateway/http2/output.ts';
+import { Http2Stream } from '../../../../src/gateway/http2/stream.ts';
 import { SegmentPool } from '../../../../src/rpc/frames/segment-pool.ts';
 import { openPair } from '../../../support/rpc/connections/socket-pair.ts';
+import { ManualClock } from '../../../support/rpc/manual-clock.ts';
 
 t.test('bytes queued for a slow client stay intact when segments are reused', async (t) => {
   const [near, far] = await openPair(t);
@@ -21,4 +24,21 @@ t.test('bytes queued for a slow client stay intact when segments are reused', as
   }
   far.end();
   t.ok((await buffer(near)).equals(Buffer.concat(sent)));
+});
+
+t.test('a stream that is aborted on a stalled socket leaves no buffer behind', async (t) => {
+  const clock = new ManualClock();
+  const waiting: unknown[] = [];
+  const owner = {
+    outbox: new Outbox(new Outboxes(clock), () => {}),
+    sendData: () => 0,
+    afterWrite: (onDone) => waiting.push(onDone),
+    onEnded: () => {},
+  };
+  const stream = new Http2Stream(owner, 1, [], 0, 0);
+  stream.write(Buffer.alloc(100_000));
+  stream.afterSent(() => {});
+  stream.abandon();
+  stream.afterSent(() => {});
+  t.strictSame([waiting, owner.outbox.all.usedBytes], [[], 0]);
 });
