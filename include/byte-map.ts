@@ -129,15 +129,18 @@ export type ByteMap = {
   /**
    * Fetches about the first `bytesMax` of the pairs within bounds from disk, on other threads, so
    * that an ascending scan does not block on I/O. Never rejects.
-   * @returns the first key after them, or undefined if there is nothing more to fetch
+   * @returns the first key that it has not fetched, or undefined if there is none within bounds
    */
   readonly readAhead: (
     table: Table,
     bounds: ScanBounds,
     bytesMax: number,
   ) => Promise<Buffer | undefined>;
-  /** Reads the pages of these keys from disk on another thread. Never rejects. */
-  readonly prefetch: (table: Table, keys: readonly Buffer[]) => Promise<void>;
+  /**
+   * Reads the pages of these keys from disk on other threads. Never rejects.
+   * @param isBulk whether other prefetches may go first
+   */
+  readonly prefetch: (table: Table, keys: readonly Buffer[], isBulk?: boolean) => Promise<void>;
   /** Returns false once `close` has been called. */
   readonly isOpen: () => boolean;
   /** Returns whether recent lookups had to wait for the disk. */

@@ -49,7 +49,7 @@ import { LmdbWriter } from './writer.ts';
 /** Keys skipped by the first probe of a count. For a shorter range, that probe is wasted. */
 const COUNT_PROBE_KEYS_MIN = 64;
 
-/** Keys that one I/O thread looks up at a time. A longer prefetch is that of a list. */
+/** Keys that one I/O thread looks up at a time. */
 const PREFETCH_KEYS_MAX = 64;
 
 /**
@@ -148,12 +148,12 @@ class LmdbBase implements LmdbFileBase {
   readonly readAhead: MapBase['readAhead'] = (table, bounds, bytesMax) =>
     fetchPages(this.#path, TREE_NAMES.get(table)!, bounds, bytesMax);
 
-  readonly prefetch: MapBase['prefetch'] = async (table, keys) => {
+  readonly prefetch: MapBase['prefetch'] = async (table, keys, isBulk = false) => {
     const tree = this.#file.trees[table]!;
     const reads: Promise<void>[] = [];
     for (let start = 0; start < keys.length; start += PREFETCH_KEYS_MAX) {
       const part = keys.slice(start, start + PREFETCH_KEYS_MAX);
-      reads.push(onIoThread(() => tree.prefetch(part), keys.length <= PREFETCH_KEYS_MAX));
+      reads.push(onIoThread(() => tree.prefetch(part), isBulk));
     }
     const prefetching = Promise.all(reads);
     this.#prefetches.add(prefetching);

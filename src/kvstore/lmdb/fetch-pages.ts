@@ -48,7 +48,7 @@ const readAt = promisify(read);
 
 /**
  * Fetches about `bytesMax` of a tree's records within bounds. Never rejects.
- * @returns the first key after them; undefined at the end of the bounds, or after a failure
+ * @returns the first key after them, which is `from` after a failure; undefined at the end
  */
 export async function fetchPages(
   path: string,
@@ -57,14 +57,14 @@ export async function fetchPages(
   bytesMax: number,
 ): Promise<Buffer | undefined> {
   const file = await open(path, 'r').catch(() => undefined);
-  if (file === undefined) return undefined;
+  if (file === undefined) return bounds.from;
   try {
     const pages = new Pages(file.fd);
     const record = pages.treeRecord(treeName);
     const tree = record && readTree(record, 0, pages.meta.pageCount);
     return tree && (await new Fetch(file.fd, pages.meta.pageBytes, bytesMax).run(tree, bounds));
   } catch {
-    return undefined;
+    return bounds.from;
   } finally {
     await file.close().catch(() => {});
   }
@@ -139,7 +139,10 @@ class Fetch {
 
   #read(first: number, count: number, target: Buffer): Promise<void> {
     const pageBytes = this.#pageBytes;
-    return onIoThread(() => readAt(this.#file, target, 0, count * pageBytes, first * pageBytes));
+    return onIoThread(
+      () => readAt(this.#file, target, 0, count * pageBytes, first * pageBytes),
+      true,
+    );
   }
 }
 

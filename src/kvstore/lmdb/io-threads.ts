@@ -9,9 +9,9 @@ const urgent: (() => void)[] = [];
 const bulk: (() => void)[] = [];
 
 /** Runs a read that occupies one I/O thread, once fewer than READS_MAX do. */
-export async function onIoThread(read: () => Promise<unknown>, isUrgent = false): Promise<void> {
+export async function onIoThread(read: () => Promise<unknown>, isBulk: boolean): Promise<void> {
   if (runningCount < READS_MAX) runningCount += 1;
-  else await new Promise<void>((resolve) => (isUrgent ? urgent : bulk).push(resolve));
+  else await new Promise<void>((resolve) => (isBulk ? bulk : urgent).push(resolve));
   try {
     await read();
   } finally {

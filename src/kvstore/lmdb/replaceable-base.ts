@@ -83,7 +83,8 @@ export class ReplaceableBase implements MapBase {
     this.#file.base.countSome(table, bounds, countMax);
   readonly readAhead: MapBase['readAhead'] = (table, bounds, bytesMax) =>
     this.#file.base.readAhead(table, bounds, bytesMax);
-  readonly prefetch: MapBase['prefetch'] = (table, keys) => this.#file.base.prefetch(table, keys);
+  readonly prefetch: MapBase['prefetch'] = (table, keys, isBulk) =>
+    this.#file.base.prefetch(table, keys, isBulk);
   readonly isReadingFromDisk = (): boolean => this.#file.base.isReadingFromDisk();
   readonly refresh: MapBase['refresh'] = () => this.#file.base.refresh();
   readonly size: MapBase['size'] = () => this.#file.base.size();

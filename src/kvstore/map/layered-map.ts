@@ -56,10 +56,11 @@ export function createLayeredMap(base: MapBase): ByteMap {
     count: (table, bounds) => map.countSome(table, bounds, Number.POSITIVE_INFINITY).count,
     countSome: (table, bounds, countMax) => map.countSome(table, bounds, countMax),
     readAhead: (table, bounds, bytesMax) => base.readAhead(table, bounds, bytesMax),
-    prefetch: (table, keys) =>
+    prefetch: (table, keys, isBulk) =>
       base.prefetch(
         table,
         keys.filter((key) => key.length > 0 && !isLong(key)),
+        isBulk,
       ),
     isReadingFromDisk: () => base.isReadingFromDisk(),
     unflushedBytes: () => map.unflushedBytes,

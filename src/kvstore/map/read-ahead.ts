@@ -29,6 +29,8 @@ type Track = {
   /** The ends of the fetched windows that the pass has not left, in order. */
   readonly ends: Buffer[];
   isComplete: boolean;
+  /** The position at the last failed fetch. The pass takes a step before the next attempt. */
+  failedAt?: Buffer;
   fetching: Promise<void> | undefined;
 };
 
@@ -56,6 +58,7 @@ export class ReadAhead {
       this.#track = { table, ends: [], isComplete: false, fetching: undefined };
     const track = this.#track;
     const { ends } = track;
+    if (track.failedAt?.equals(rest.from) === true) return undefined;
     while (ends.length > 0 && ends[0]!.compare(rest.from) <= 0) ends.shift();
     if (!track.isComplete && ends.length < WINDOWS_MAX) track.fetching ??= this.#fetch(track, rest);
     if (track.isComplete || ends.length >= WINDOWS_MIN) return undefined;
@@ -65,8 +68,9 @@ export class ReadAhead {
   async #fetch(track: Track, rest: ScanBounds): Promise<void> {
     const from = track.ends.at(-1) ?? rest.from;
     const end = await this.#source.readAhead(track.table, { ...rest, from }, WINDOW_BYTES);
-    if (end !== undefined && end.compare(from) > 0) track.ends.push(end);
-    else track.isComplete = true;
+    if (end === undefined) track.isComplete = true;
+    else if (end.compare(from) > 0) track.ends.push(end);
+    else track.failedAt = rest.from;
     track.fetching = undefined;
   }
 }

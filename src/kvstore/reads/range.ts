@@ -161,7 +161,7 @@ function* readInOrder(
   };
   const isReverse = request.sortOrder === SortOrder.Descend;
   const inOrder = isReverse ? ranges.map(reversed).reverse() : ranges;
-  const prepare = request.keysOnly ? undefined : valuesAhead(budget, pairs);
+  const prepare = request.keysOnly || isFiltered ? undefined : valuesAhead(budget, pairs);
   const isComplete = yield* walkKeys(budget, inOrder, revision, take, prepare);
   if (!isComplete) pairs.errorCode = ErrorCode.Compacted;
   return pairs.hasMore ? undefined : visited;

@@ -41,7 +41,7 @@ export function valuesAhead(
         return keys.push(key) < countMax;
       };
       map.scan(Table.Keys, rest, add, add);
-      yield* yieldFor(budget, map.prefetch(Table.Revisions, heads));
+      yield* yieldFor(budget, map.prefetch(Table.Revisions, heads, true));
     }
     budget.visitsLeft = Math.min(limits.readVisitsMax, PAIR_VISITS * Math.max(1, keys.length));
   };

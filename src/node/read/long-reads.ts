@@ -27,6 +27,8 @@ type Waiting = {
   /** Does one step, or ends the read if it was cancelled. Returns whether it has ended. */
   readonly step: () => boolean;
   readonly heldBytes: () => number;
+  /** Returns whether it waits for the disk. It then keeps its place as the largest read. */
+  readonly isFetching?: () => boolean;
 };
 
 /** A member's reads that take several event-loop iterations. */
@@ -113,8 +115,8 @@ export class LongReads {
       });
     };
     awaitPages();
-    const own = { isGone: () => flow.isGone(id), isFull: () => isFetching || flow.isFull() };
-    this.#waiting.push({ flow: own, id, step, heldBytes: () => reading?.heldBytes() ?? 0 });
+    const heldBytes = (): number => reading?.heldBytes() ?? 0;
+    this.#waiting.push({ flow, id, step, heldBytes, isFetching: () => isFetching });
   }
 
   /**
@@ -150,7 +152,7 @@ export class LongReads {
     const gone = this.#waiting.findIndex(({ flow, id }) => flow.isGone(id));
     if (gone !== NONE) return gone;
     const largest = this.#largestIfFull();
-    if (largest !== NONE) return largest;
+    if (largest !== NONE) return this.#waiting[largest]!.isFetching?.() === true ? NONE : largest;
     const oldest = this.#nextReady(0, this.#waiting.length);
     this.#isOldestNext = !this.#isOldestNext;
     if (this.#isOldestNext || oldest === NONE) return oldest;
@@ -184,7 +186,8 @@ export class LongReads {
   /** Returns the first runnable slot in [start, end), or NONE. */
   #nextReady(start: number, end: number): number {
     for (let slot = start; slot < end; slot += 1) {
-      if (!this.#waiting[slot]!.flow.isFull()) return slot;
+      const { flow, isFetching } = this.#waiting[slot]!;
+      if (!flow.isFull() && isFetching?.() !== true) return slot;
     }
     return NONE;
   }

@@ -3,8 +3,10 @@
 import { isDeepStrictEqual } from 'node:util';
 import { crc32 } from 'node:zlib';
 import t from 'tap';
-import { SortOrder, type Store } from '../../../../include/kvstore.ts';
+import { SortOrder, type Store, Table } from '../../../../include/kvstore.ts';
 import { createRandom } from '../../../../src/base/random.ts';
+import { ALL_PAIRS } from '../../../../src/kvstore/map/pair-cursor.ts';
+import { ReadAhead } from '../../../../src/kvstore/map/read-ahead.ts';
 import { openStore } from '../../../../src/kvstore/store.ts';
 import { account } from '../../../support/kvstore/entries.ts';
 import { HOMES } from '../../../support/kvstore/map/map-homes.ts';
@@ -109,6 +111,9 @@ for (const home of HOMES) {
     await check('a hash', (each) => finish(each.beginHash(0)));
     for (const more of [{}, { sortOrder: SortOrder.Descend, limit: 1_500 }, { revision: 2_500 }])
       await check('a list', (each) => finish(each.beginRange(rangeOf('k', 'l', more))));
+    fetches.begun = 0;
+    await finish(store.beginRange(rangeOf('k', 'l', { maxModRevision: 1_100 })));
+    t.equal(fetches.begun, 0, 'a list with a filter fetches no values that it may not want');
     await check('a snapshot', async (each) => {
       const reader = await each.exportSnapshot();
       for (let checksum = 0; ; ) {
@@ -123,3 +128,14 @@ for (const home of HOMES) {
     await Promise.all([store.close(), plain.close()]);
   });
 }
+
+t.test('after a failed fetch, the pass takes one step and then fetches again', async (t) => {
+  let isFailing = true;
+  const readAhead = async (_table, { from }) => (isFailing ? from : Buffer.of(from[0] + 10));
+  const ahead = new ReadAhead({ readAhead, isReadingFromDisk: () => true });
+  const before = (first) => ahead.before(Table.Keys, { ...ALL_PAIRS, from: Buffer.of(first) });
+  await before(1);
+  t.equal(before(1), undefined);
+  isFailing = false;
+  t.type(before(2), Promise);
+});

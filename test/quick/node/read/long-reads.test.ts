@@ -1,5 +1,6 @@
 /** Reads that take several event-loop iterations: none starves, and buffering is bounded. */
 
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import t from 'tap';
 import { ErrorCode } from '../../../../include/rpc.ts';
 import { LongReads } from '../../../../src/node/read/long-reads.ts';
@@ -242,3 +243,28 @@ t.test(
     t.strictSame([read.taken(), results], [1, [ErrorCode.Cancelled]]);
   },
 );
+
+t.test('reads that wait for the disk buffer no more than others do', async (t) => {
+  const peakOf = async (fetching) => {
+    const longReads = new LongReads(32 * 1024 * 1024);
+    const running = new Set(Array.from({ length: 40 }, () => ({ ...readOf(15), fetching })));
+    for (const read of running)
+      longReads.addLong(
+        NO_FLOW_CONTROL,
+        1,
+        () => read,
+        () => running.delete(read),
+      );
+    let peakSteps = 0;
+    while (running.size > 0) {
+      if (!longReads.step()) await nextTurn();
+      peakSteps = Math.max(
+        peakSteps,
+        [...running].reduce((sum, read) => sum + read.taken(), 0),
+      );
+    }
+    return peakSteps;
+  };
+  t.ok((await peakOf(() => nextTurn())) <= 2 * 16);
+  t.ok((await peakOf(() => undefined)) <= 2 * 16);
+});
