@@ -92,7 +92,12 @@ export async function startGateway(options: GatewayOptions): Promise<Gateway> {
   const outboxes = createOutboxes(node, traffic, place, log);
   const shed = (): boolean => outboxes.shed() || node.scheduler.shed();
   const gate = new StartGate();
-  const methods = new Methods(admissionOf(gate, leaderMonitor), meters, tracer?.traceCall, shed);
+  const methods = new Methods(
+    admissionOf(gate, leaderMonitor, node),
+    meters,
+    tracer?.traceCall,
+    shed,
+  );
   const passwords = new Passwords();
   const hash: HashPassword = (password) => passwords.hash(password, options.bcryptCost);
   const streams: WatchStreams = new Set();
@@ -152,12 +157,12 @@ export async function startGateway(options: GatewayOptions): Promise<Gateway> {
   return { ports, stop };
 }
 
-/** A call with credentials waits at the gate first. */
-function admissionOf(gate: StartGate, monitor: LeaderMonitor): Admission {
+/** A call with credentials also waits at the gate. */
+function admissionOf(gate: StartGate, monitor: LeaderMonitor, node: NodeClient): Admission {
   return {
     admit: (call, proceed) => {
       if (gate.isOpen || call.principal === undefined) monitor.admit(call, proceed);
-      else gate.admit(call, () => monitor.admit(call, proceed));
+      else monitor.admit(call, () => gate.admitInTime(call, node, proceed));
     },
     follow: (call) => monitor.follow(call),
   };

@@ -72,7 +72,8 @@ function redirect(exchange: Exchange, path: string): void {
   const { search } = exchange;
   const location = search === '' ? encodePath(path) : `${encodePath(path)}?${search}`;
   const isShown = exchange.method === 'GET' || exchange.method === 'HEAD';
-  if (!isShown) return respondWith(exchange, 307, { location }, '');
+  const hasBody = exchange.method === 'POST' || exchange.method === 'PUT';
+  if (!isShown) return respondWith(exchange, hasBody ? 307 : 301, { location }, '');
   const headers = { location, 'content-type': 'text/html; charset=utf-8' };
   const href = location.replace(/[&<>"']/g, (character) => `&#${character.charCodeAt(0)};`);
   respondWith(exchange, 301, headers, `<a href="${href}">Moved Permanently</a>.\n\n`);

@@ -9,8 +9,8 @@
  * Invariant: the gate opens once, and stays open.
  */
 
-import { ErrorCode } from '../../../include/rpc.ts';
-import type { Call } from './call.ts';
+import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
+import { type Call, failCall } from './call.ts';
 import type { NodeClient } from './node-client.ts';
 
 /** The waiting connections and calls of one gateway thread. The limits on those bound them. */
@@ -37,6 +37,23 @@ export class StartGate {
       proceed();
     });
     pendingRequests.add(cancel);
+  }
+
+  /** Like `admit`, but fails the call after the request timeout, so that its client fails over. */
+  admitInTime(
+    call: Call<never>,
+    { clock, timeoutMs }: Pick<NodeClient, 'clock' | 'timeoutMs'>,
+    proceed: () => void,
+  ): void {
+    if (this.#isOpen) return proceed();
+    if (call.isEnded) return;
+    const timer = clock.after(timeoutMs, () => failCall(call, new KvorumError(ErrorCode.TimedOut)));
+    const cancel = (): void => timer.cancel();
+    call.pendingRequests.add(cancel);
+    this.admit(call, () => {
+      cancel();
+      proceed();
+    });
   }
 
   /**

@@ -130,7 +130,7 @@ function addStatus(methods: Methods, node: NodeClient, gate: StartGate): void {
     return { header: node.header(reply), enabled, authRevision };
   });
   methods.unaryAsync(AuthService.Authenticate, async (request, call) => {
-    await new Promise<void>((resolve) => gate.admit(call, resolve));
+    await new Promise<void>((resolve) => gate.admitInTime(call, node, resolve));
     return logIn(node, request, call);
   });
 }

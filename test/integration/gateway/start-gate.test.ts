@@ -20,9 +20,11 @@ const login = { name: 'root', password: PASSWORD };
 t.test('a new member keeps gRPC clients and credentials waiting, but not probes', async (t) => {
   const cluster = await GrowingCluster.start(t, { secret });
   const endpointOf = (id) => `127.0.0.1:${cluster.ports.get(id)}`;
-  const startGateway = async (nodeId) => {
+  // The request timeout grows with the election timeout.
+  const startGateway = async (nodeId, electionMs = 60_000) => {
     const { clusterId } = cluster.nodes.get(nodeId).member.options;
-    const { ports } = await gatewayFor(t, endpointOf(nodeId), clusterId, { nodeId, secret });
+    const options = { nodeId, secret, electionMs };
+    const { ports } = await gatewayFor(t, endpointOf(nodeId), clusterId, options);
     return `127.0.0.1:${ports[0]}`;
   };
   const connect = (Client, address) => {
@@ -64,6 +66,16 @@ t.test('a new member keeps gRPC clients and credentials waiting, but not probes'
   t.equal((await fetch(`http://${address}/health`)).status, 503);
   t.equal((await clientOf(t, [address]).status()).appliedIndex, 0, 'so does the native protocol');
   t.equal(waiting.isReady, false, 'the gRPC connection is unanswered');
+  const impatient = await startGateway(1, 100);
+  const statusOf = async (path, body, headers = {}) => {
+    const request = { method: 'POST', body: JSON.stringify(body), headers };
+    return (await fetch(`http://${impatient}/v3/${path}`, request)).status;
+  };
+  const calls = [
+    statusOf('kv/put', { key: 'a2V5' }, { authorization: token }),
+    statusOf('auth/authenticate', login),
+  ];
+  t.strictSame(await Promise.all(calls), [503, 503], 'a wait ends, so that its client fails over');
 
   await cluster.startNode(0);
   await until(() => waiting.isReady);

@@ -159,6 +159,7 @@ t.test('endpoints check the method and redirect unclean paths, as in etcd', asyn
     ['/nothing', 'HEAD', 404, TEXT_TYPE],
     ['//health', 'GET', 301, 'text/html; charset=utf-8'],
     ['/v3//kv/./range', 'POST', 307, null],
+    ['/v2/keys/app//', 'DELETE', 301, null],
   ] as const;
   for (const [path, method, status, type] of table) {
     const answer = await ask(path, method);
