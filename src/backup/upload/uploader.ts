@@ -217,14 +217,16 @@ class Uploader {
     const { target, onError } = this.#options;
     // A restore considers this timeline only once it has a backup.
     if (nowMs < this.#nextTimelinesCheckMs || !this.#opened.writer.publishedChain) return;
+    this.#nextTimelinesCheckMs = nowMs + TIMELINES_CHECK_MS;
     // The uploads report a target that fails, and must not depend on another cluster's files.
     const heads = await readHeads(target).catch(() => undefined);
     if (heads === undefined) return;
-    this.#nextTimelinesCheckMs = nowMs + TIMELINES_CHECK_MS;
     const ids = rivalTimelines(heads).map(({ id }) => id);
     const what = `an automatic restore would fail: ${target.url} holds backups of several clusters`;
-    const remedy = `move all but one of the timelines ${ids.join(', ')} out of the target`;
-    const error = ids.length === 0 ? '' : `${what}; see \`kvorum backup list\`, and ${remedy}`;
+    const own = this.#opened.writer.id;
+    const remedy = 'give each cluster its own target, or move an unwanted timeline out of it';
+    const error =
+      ids.length === 0 ? '' : `${what} (${ids.join(', ')}), and this one writes ${own}; ${remedy}`;
     if (error !== this.#timelinesError) onError('timelines', error);
     this.#timelinesError = error;
   }

@@ -226,7 +226,7 @@ groups:
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: Backups of {{ $labels.job }} fail. Writes continue, but are not backed up.
+          summary: Backups of {{ $labels.job }} fail, or an automatic restore would. Writes continue.
           remedy: "`kvorum status` and the leader's log name the file, the cause and the fix."
       - alert: KvorumBackupUnreliable
         expr: |
