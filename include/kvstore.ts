@@ -132,6 +132,12 @@ export const FLUSH_BUDGET_BYTES_START = 8 * 1024 * 1024;
  */
 export const UNFLUSHED_BYTES_MAX = 2 * FLUSH_BYTES;
 
+/**
+ * Maximum size of the cache of values that range reads returned recently: about 25,000 objects. A
+ * quiet server empties it.
+ */
+export const RECENT_BYTES_MAX = 32 * 1024 * 1024;
+
 /** Milliseconds after which unflushed writes are flushed, unless more keep arriving. */
 export const FLUSH_MS = 500;
 
@@ -480,6 +486,8 @@ export type Store = {
   /** Records that the store has served for a while without crashing (see StoreLocation.confirm). */
   readonly confirm: () => Promise<void>;
   readonly size: () => StoreSize;
+  /** Returns the size of the value cache (RECENT_BYTES_MAX). */
+  readonly cachedBytes: () => number;
   /** As ByteMap.lastCommitMs. */
   readonly lastCommitMs: () => number;
   /** As ByteMap.defragment. Installing a snapshot cancels it. */

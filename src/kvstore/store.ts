@@ -176,6 +176,7 @@ function deletionOperations(store: OpenStore): Store['deletions'] {
 function fileOperations(store: OpenStore) {
   return {
     size: () => store.state.map.size(),
+    cachedBytes: () => store.state.valueCache.value.sizeBytes,
     lastCommitMs: () => store.state.map.lastCommitMs(),
     defragment: (control) => store.state.map.defragment(control),
     corruption: () => store.state.map.corruption(),

@@ -135,7 +135,7 @@ class LmdbBase implements LmdbFileBase {
   };
 
   readonly cursor = (table: Table, bounds: ScanBounds): PairCursor => {
-    // A list of keys makes no other lookup, and must still show that the faults are over.
+    // A list of cached values makes no other lookup, and must still show that the faults are over.
     this.#faults.countLookup();
     return this.#view.cursor(table, bounds);
   };

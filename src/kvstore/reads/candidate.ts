@@ -10,6 +10,7 @@ import {
   createRevisionOf,
   headKey,
   headMain,
+  headSub,
   leaseOf,
   REVISION_KEY_BYTES,
   versionOf,
@@ -25,6 +26,7 @@ import {
   toKeyValue,
 } from '../records/revision.ts';
 import type { StoreState } from '../state/store-state.ts';
+import { cacheIdOf } from '../state/value-cache.ts';
 
 /** Holds the key of one lookup, because creating a view costs more than copying it. */
 const scratchKey: Buffer = Buffer.alloc(REVISION_KEY_BYTES);
@@ -114,14 +116,20 @@ export function fetch(state: StoreState, candidate: Candidate): Buffer {
   return candidate.value;
 }
 
-/** Returns a candidate's value, which is valid only until the next read of the map. */
+/** Returns a value for a list, through the cache. It is valid only until the map's next read. */
 export function borrow(state: StoreState, candidate: Candidate): Buffer {
   if (candidate.value !== undefined) return candidate.value;
   const keyRecord = recordOf(candidate);
+  const cache = state.valueCache.value;
+  const id = cacheIdOf(candidate.modRevision, headSub(keyRecord));
+  const cached = id === undefined ? undefined : cache.get(id);
+  if (cached !== undefined) return cached;
   copyFrom(keyRecord, keyRecord.length - REVISION_KEY_BYTES, scratchKey);
   const record = state.map.borrow(Table.Revisions, scratchKey);
   if (record === undefined) throw missingRevisionError(state);
-  return storedValue(record);
+  const value = storedValue(record);
+  if (id !== undefined) cache.offer(id, value);
+  return value;
 }
 
 function recordOf({ keyRecord }: Candidate): Buffer {

@@ -30,6 +30,7 @@ import {
   forOlderRelease,
 } from '../../base/configuration.ts';
 import { usesPlacement } from '../../base/placement.ts';
+import { Spare } from '../../base/spare-memory.ts';
 import { Arena } from '../map/arena.ts';
 import { ALL_PAIRS } from '../map/pair-cursor.ts';
 import { loadAlarms } from '../records/alarms.ts';
@@ -45,11 +46,14 @@ import { RevisionHolds } from './revision-holds.ts';
 import { loadSessions, type Sessions, saveSessions } from './session-table.ts';
 import { loadTimeBlocks, type TimeBlock } from './time-index.ts';
 import { loadV2, saveV2, type V2Table } from './v2-table.ts';
+import { ValueCache } from './value-cache.ts';
 
 /** The state of a store, apart from its tables. */
 export type StoreState = {
   readonly map: ByteMap;
   readonly arena: Arena;
+  /** Cache of the values that range reads fetched. */
+  readonly valueCache: Spare<ValueCache>;
   /** Cache of the remaining key counts of paginated lists. */
   readonly counts: CountCache;
   readonly holds: RevisionHolds;
@@ -194,6 +198,7 @@ export function loadState(
   return {
     map,
     arena: new Arena({ keepsLarge: true, reusesShort: true }),
+    valueCache: new Spare(() => new ValueCache()),
     counts: new CountCache(),
     holds: new RevisionHolds(),
     revision: 1,

@@ -289,8 +289,8 @@ function storeFamilies({ metrics, store }: MemberFigures, status: NodeStatus): M
     ),
     gauge(
       'kvorum_memory_cache_bytes',
-      'Always 0, because a member has no cache of values besides the page cache.',
-      0,
+      'Bytes in the cache of values that range reads returned recently.',
+      store.cachedBytes(),
     ),
     gauge('etcd_debugging_mvcc_keys_total', 'Number of keys.', store.keyCount()),
     gauge(

@@ -8,6 +8,7 @@ import { AlarmAction, AlarmKind } from '../../../../include/kvstore.ts';
 import type { LogFields } from '../../../../include/log.ts';
 import { FrameType } from '../../../../include/rpc.ts';
 import { LEAVING_SUFFIX } from '../../../../src/base/replica-names.ts';
+import { dropSpareMemory } from '../../../../src/base/spare-memory.ts';
 import { TEXT_TYPE } from '../../../../src/gateway/http/exchange.ts';
 import { METRICS_TEXT_TYPE } from '../../../../src/gateway/monitoring/metrics-text.ts';
 import type { NodeOptions } from '../../../../src/node/node.ts';
@@ -301,7 +302,7 @@ t.test('the log level can be changed at run time', async (t) => {
   t.equal((await page('/config/local/log')).status, 405);
 });
 
-t.test('heap and buffer sizes are exposed', async (t) => {
+t.test('heap, buffer and cache sizes are exposed, and a release empties the cache', async (t) => {
   const { page } = await openLone(t);
   const sizeOf = async (series) => {
     const lines = (await page('/metrics')).text.split('\n');
@@ -311,5 +312,14 @@ t.test('heap and buffer sizes are exposed', async (t) => {
     for (const kind of ['heapUsed', 'arrayBuffers']) t.ok(await sizeOf(`${name}{kind="${kind}"}`));
   }
   t.ok(await sizeOf('kvorum_memory_bytes{kind="anonymous"}'));
-  t.equal(await sizeOf('kvorum_memory_cache_bytes'), 0, 'dashboards still find this series');
+  const post = (path, body) => page(path, { method: 'POST', body: JSON.stringify(body) });
+  await post('/v3/kv/put', { key: 'YQ==', value: 'MTEx'.repeat(500) });
+  const list = async () => (await post('/v3/kv/range', { key: 'YQ==', range_end: 'Yg==' })).text;
+  const listed = await list();
+  t.equal(await sizeOf('kvorum_memory_cache_bytes'), 0);
+  await list();
+  t.ok(await sizeOf('kvorum_memory_cache_bytes'));
+  dropSpareMemory();
+  t.equal(await sizeOf('kvorum_memory_cache_bytes'), 0);
+  t.equal(await list(), listed);
 });
