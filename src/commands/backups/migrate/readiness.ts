@@ -83,11 +83,12 @@ export async function warnOfMissingServices(
 ): Promise<void> {
   const etcd = channel.member();
   const { members } = await etcd.call(ClusterService.MemberList);
+  const voterCount = members.filter(({ isLearner }) => !isLearner).length;
   const urls = (await kvorum.client.members()).members.flatMap((member) =>
     shownUrls(member, kvorum.scheme).clientUrls.slice(0, 1),
   );
-  if (urls.length < members.length) {
-    const what = `etcd has ${members.length} members, and kvorum ${urls.length} with a client port`;
+  if (urls.length < voterCount) {
+    const what = `etcd has ${voterCount} members, and kvorum ${urls.length} with a client port`;
     task.warnOnce(`${what}: make sure that every client knows an address that kvorum takes over`);
   }
   const offered: Service[] = [];

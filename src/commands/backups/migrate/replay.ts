@@ -39,8 +39,9 @@ export async function replayOf(
   };
   const writes: Write[] = [];
   for (const run of runsOf(events)) {
-    for (const write of await mergeDeletions(run, isAll)) writes.push(write);
-    if (writes.length > replayWritesMax(operationsMax)) return undefined;
+    for await (const write of mergeDeletions(run, isAll)) {
+      if (writes.push(write) > replayWritesMax(operationsMax)) return undefined;
+    }
   }
   if (writes.length <= operationsMax) return writes;
   const groups: Write[] = [];
@@ -73,16 +74,16 @@ function runsOf(events: readonly WatchEvent[]): WatchEvent[][] {
 }
 
 /** Merges a run of deletions into ranges, halving it until no range contains other keys. */
-async function mergeDeletions(
+async function* mergeDeletions(
   run: readonly WatchEvent[],
   isAll: (first: Buffer, last: Buffer, count: number) => Promise<boolean>,
-): Promise<readonly Write[]> {
+): AsyncGenerator<Write> {
   const [first, last] = [run[0], run.at(-1)];
-  if (first === undefined || last === undefined || run.length === 1) return run.map(writeOf);
+  if (first === undefined || last === undefined || run.length === 1) return yield* run.map(writeOf);
   if (await isAll(first.kv.key, last.kv.key, run.length)) {
-    return [{ kind: 'delete', key: first.kv.key, rangeEnd: keyAfter(last.kv.key) }];
+    return yield { kind: 'delete', key: first.kv.key, rangeEnd: keyAfter(last.kv.key) };
   }
   const middle = run.length >> 1;
-  const left = await mergeDeletions(run.slice(0, middle), isAll);
-  return [...left, ...(await mergeDeletions(run.slice(middle), isAll))];
+  yield* mergeDeletions(run.slice(0, middle), isAll);
+  yield* mergeDeletions(run.slice(middle), isAll);
 }

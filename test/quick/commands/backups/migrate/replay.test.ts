@@ -79,3 +79,13 @@ t.test('a revision with too many writes is not replayed', async (t) => {
   t.type(await replay(puts(replayWritesMax(TXN_OPS_MAX)), []), Array);
   t.equal(await replay(puts(replayWritesMax(TXN_OPS_MAX) + 1), []), undefined);
 });
+
+t.test('the search for adjacent deletions stops once there are too many writes', async (t) => {
+  let countedCount = 0;
+  const countKeys = async (): Promise<number> => {
+    countedCount += 1;
+    return Number.POSITIVE_INFINITY;
+  };
+  t.equal(await replayOf(keys(40_000, 2).map(removed), countKeys, TXN_OPS_MAX), undefined);
+  t.ok(countedCount < 2 * replayWritesMax(TXN_OPS_MAX), `${countedCount} counts`);
+});
