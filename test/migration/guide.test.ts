@@ -48,6 +48,7 @@ async function moveAndReturn(t: Test, site: Site, settle: (unit: Unit) => Promis
   for (const url of site.urls('etcd')) t.match(members, url, "kvorum advertises etcd's address");
   site.prepareRollback();
   await site.run(guideBlock('back.db'));
+  await site.run(guideBlock('enable etcd'));
   await settle('etcd');
   await site.run(guideBlock('rm back.db'));
   const files = readdirSync(site.directory, { recursive: true, encoding: 'utf8' });
