@@ -92,12 +92,8 @@ export async function startGateway(options: GatewayOptions): Promise<Gateway> {
   const outboxes = createOutboxes(node, traffic, place, log);
   const shed = (): boolean => outboxes.shed() || node.scheduler.shed();
   const gate = new StartGate();
-  const methods = new Methods(
-    admissionOf(gate, leaderMonitor, node),
-    meters,
-    tracer?.traceCall,
-    shed,
-  );
+  const admission = admissionOf(gate, leaderMonitor, node);
+  const methods = new Methods(admission, meters, tracer?.traceCall, shed);
   const passwords = new Passwords();
   const hash: HashPassword = (password) => passwords.hash(password, options.bcryptCost);
   const streams: WatchStreams = new Set();
