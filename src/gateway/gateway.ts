@@ -144,13 +144,17 @@ export async function startGateway(options: GatewayOptions): Promise<Gateway> {
   });
   gate.openAfter(node);
   for (const server of servers) logAcceptErrors(server, log);
+  logStarted(options, place, ports);
+  return { ports, stop };
+}
+
+function logStarted({ log, listens }: GatewayOptions, place: ThreadSlot, ports: number[]): void {
   const logStart = place.number === 0 ? log.info : log.debug; // avoids one line per thread
-  for (const [slot, { host, isShared = false }] of options.listens.entries()) {
+  for (const [slot, { host, isShared = false }] of listens.entries()) {
     const path = unixPath(host);
     const where = path === undefined ? { address: host, port: ports[slot] } : { path };
     logStart('gateway started', { ...where, ...(isShared && { threads: place.count }) });
   }
-  return { ports, stop };
 }
 
 /** A call with credentials also waits at the gate. */
