@@ -1,6 +1,6 @@
 /**
  * Links the cached responses of all sessions in log order, so that every member evicts the same
- * oldest ones. Eviction replaces a response with a placeholder (FACT).
+ * oldest ones. Eviction replaces a response with PLACEHOLDER.
  *
  *   oldest ...    | first ... newest
  *   placeholders    larger responses, and placeholders
