@@ -3,7 +3,7 @@
  * directory and one shell, and on whatever the earlier pages have left behind.
  *
  * The shell has its own network, so addresses and ports are used as printed. Paths below /etc and
- * /var move into the directory. Each server gets its own terminal.
+ * /var move into the directory. Each server gets its own terminal, unless it is started with `&`.
  *
  * A `$` command must succeed, and print the lines below it, where `...` matches any text. The
  * output in docs/operate/ is only a sample. A program must print its `// prints:` comments. All
@@ -49,11 +49,26 @@ function runAs(uid: number): string[] {
 /** Matches the commands that keep running. */
 const SERVER = /^(kvorum (serve|dev|etcd)|etcd)( |$)/;
 
+/** Matches the commands that start a server as a job of the shell. */
+const JOB = / & \w+=\$!$/;
+
+/** Matches the line with which the shell reports a killed job. */
+const JOB_NOTICE = /^bash: line \d+: +\d+ Killed .*\n/gm;
+
 /** Matches the commands that start the last member of the cluster at the shell's endpoints. */
 const LAST_MEMBER = /^kvorum (dev|serve --id 2 (?!.*--force-new-cluster))/;
 
+/** Matches the README's first command after its failover, which needs an etcd with one key. */
+const MOVE_FROM_ETCD = /^etcdctl .* snapshot save data\/etcd\.db$/;
+const ETCD_URL = 'http://10.0.0.20:2379';
+const ETCD_URLS = `--listen-client-urls ${ETCD_URL} --advertise-client-urls ${ETCD_URL} --listen-peer-urls http://10.0.0.20:2380`;
+
 /** The steps that the pages give in prose, each with the command that it precedes. */
 const PROSE_STEPS: readonly (readonly [before: RegExp, step: string])[] = [
+  [MOVE_FROM_ETCD, 'wait'],
+  [MOVE_FROM_ETCD, `etcd --data-dir /var/etcd ${ETCD_URLS}`],
+  [MOVE_FROM_ETCD, `etcdctl --endpoints ${ETCD_URL} put /app/mode fast`],
+  [MOVE_FROM_ETCD, 'kvorum dev'],
   [/^age-keygen/, 'sudo cp -r nodes.conf certs /etc/kvorum/'],
   [/^age-keygen/, 'sudo chown -R kvorum /etc/kvorum/certs /var/lib/kvorum /var/backups'],
   [
@@ -89,6 +104,8 @@ class Reader {
   readonly #shell: Child;
   /** The running servers, by their data directory. */
   readonly #servers = new Map<string, Child>();
+  /** The PIDs of the shell's jobs that it has not yet waited for. */
+  #jobs: number[] = [];
   /** The text of member 0's kvorum.env, once a page has given it. */
   #settings = '';
   /** Whether a cluster has started, and the reader has not yet sent it a request. */
@@ -108,9 +125,11 @@ class Reader {
 
   /** Runs a command of a page, and returns its output. */
   async follow(command: string): Promise<string> {
-    for (const [before, step] of PROSE_STEPS) if (before.test(command)) await this.type(step);
+    for (const [before, step] of PROSE_STEPS) if (before.test(command)) await this.follow(step);
+    if (command === 'wait') return await this.#waitForJobs();
     if (SERVER.test(command)) {
-      await this.#start(command);
+      if (JOB.test(command)) this.#jobs.push(Number(await this.type(`${command}; echo $!`)));
+      else await this.#start(command);
       this.#isClusterNew = LAST_MEMBER.test(command);
       return '';
     }
@@ -131,6 +150,12 @@ class Reader {
     const ending = () => /^(.*)\[exit (\d+)\]\n$/s.exec(shell.output) ?? undefined;
     const [, output = '', code] = await shell.until(ending, { what: command });
     if (code !== '0') throw new Error(`${command} exited with ${code}: ${output}`);
+    return output.replace(JOB_NOTICE, '');
+  }
+
+  async #waitForJobs(): Promise<string> {
+    const output = await this.type('wait');
+    this.#jobs = [];
     return output;
   }
 
@@ -188,6 +213,8 @@ class Reader {
   }
 
   async close(): Promise<void> {
+    // Some of the jobs may have ended.
+    if (this.#jobs.length > 0) spawnSync('kill', ['-KILL', ...this.#jobs.map(String)]);
     await Promise.all([this.stopServers('SIGKILL'), this.#shell.stop('SIGKILL')]);
   }
 
@@ -225,14 +252,6 @@ async function createReader(t: Test, accounts: Accounts): Promise<Reader> {
   await reader.type('sudo ip link set lo up');
   await reader.type('sudo ip address add 10.0.0.100/24 dev lo');
   return reader;
-}
-
-/** Starts an etcd that has one key. */
-async function startEtcd(reader: Reader): Promise<void> {
-  const url = 'http://10.0.0.20:2379';
-  const urls = `--listen-client-urls ${url} --advertise-client-urls ${url}`;
-  await reader.follow(`etcd --data-dir /var/etcd ${urls} --listen-peer-urls http://10.0.0.20:2380`);
-  await reader.type(`etcdctl --endpoints ${url} put /app/mode fast`);
 }
 
 async function followCommands(t: Test, reader: Reader, { page, text }: Block): Promise<void> {
@@ -274,7 +293,6 @@ t.test("the README's table has every page that it links, except for the index", 
 
 t.test('the README and its pages work in sequence, in one directory', async (t) => {
   const reader = await createReader(t, ALL_ROOT);
-  await startEtcd(reader);
   for (const page of ['README.md', ...pages]) await followPage(t, reader, page);
 });
 
