@@ -1,5 +1,10 @@
 /** Repeats an operation that may fail for a while. */
 
+/** A retryable error: another cluster or an HTTP server is unreachable or has no leader. */
+export class UnavailableError extends Error {
+  override readonly name = 'RegistryTrouble';
+}
+
 /**
  * Runs `attempt` until it succeeds.
  *

@@ -12,11 +12,11 @@ import { setTimeout } from 'node:timers/promises';
 import { MEMBER_NAME_BYTES_MAX } from '../../../include/node.ts';
 import { ServerError } from '../../../include/server.ts';
 import { type Backoff, backoffMs } from '../../base/backoff.ts';
-import { retry } from '../../base/retry.ts';
+import { retry, UnavailableError } from '../../base/retry.ts';
 import { parseEndpoint } from '../../client/routing/endpoint.ts';
 import { isAddress, NODES_MAX } from '../../node/peers/nodes-conf.ts';
 import type { NewMember } from './new-cluster.ts';
-import { type Registration, type Registry, UnavailableError } from './registry.ts';
+import type { Registration, Registry } from './registry.ts';
 
 /** The delay between retries to an unavailable registry. */
 const BACKOFF: Backoff = { minMs: 2_000, maxMs: 64_000 };

@@ -1,4 +1,4 @@
-/** A minimal HTTP client for discovery registries and other HTTP servers. */
+/** A minimal HTTP client for discovery registries and the checks of a migration. */
 
 import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
@@ -8,8 +8,11 @@ import type { TlsFiles } from '../../../include/server.ts';
 import { assert } from '../../base/assert.ts';
 import { messageOf } from '../../base/errors.ts';
 import { normalizePem } from '../../base/pem.ts';
+import { UnavailableError } from '../../base/retry.ts';
 import { readUserBytes } from '../../base/user-file.ts';
-import { REGISTRY_TIMEOUT_MS, UnavailableError } from './registry.ts';
+
+/** The default timeout of a request, in milliseconds. */
+const TIMEOUT_MS = 10_000;
 
 /** Maximum response size, far above the member list of the largest cluster. */
 const RESPONSE_BYTES_MAX = 4 * 1024 * 1024;
@@ -43,7 +46,7 @@ class ResponseTooLongError extends Error {
  */
 export async function sendHttpRequest(request: HttpRequest): Promise<HttpResponse> {
   try {
-    const signal = AbortSignal.timeout(request.timeoutMs ?? REGISTRY_TIMEOUT_MS);
+    const signal = AbortSignal.timeout(request.timeoutMs ?? TIMEOUT_MS);
     const reply = await readResponse(await openResponse(request, signal));
     if (reply.status < 500) return reply;
     throw new Error(`${reply.status} ${reply.text.trim()}`);

@@ -1,8 +1,9 @@
 /** A discovery registry in v3 keys, accessed through the JSON gateway of etcd or kvorum. */
 
 import { setTimeout as pause } from 'node:timers/promises';
+import { UnavailableError } from '../../base/retry.ts';
 import { JsonGateway, type JsonGatewayOptions } from './json-gateway.ts';
-import { POLL_MS, type Registry, UnavailableError } from './registry.ts';
+import { POLL_MS, type Registry } from './registry.ts';
 
 /** Connection options and key prefix of a JSON registry. */
 export type JsonRegistryOptions = JsonGatewayOptions & {

@@ -4,10 +4,11 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { ERRORS, KvorumError, Retry } from '../../../include/rpc.ts';
 import type { TlsFiles } from '../../../include/server.ts';
 import { createSystemClock } from '../../base/clock.ts';
+import { UnavailableError } from '../../base/retry.ts';
 import { connect } from '../../client/connect.ts';
 import { openTransport } from '../../client/routing/transport.ts';
 import { CLIENT_FLAGS } from '../../tls/server-side.ts';
-import { POLL_MS, REGISTRY_TIMEOUT_MS, type Registry, UnavailableError } from './registry.ts';
+import { POLL_MS, REGISTRY_TIMEOUT_MS, type Registry } from './registry.ts';
 
 /** Opens a registry over the native protocol. `root` is its key prefix, with a trailing slash. */
 export function openNativeRegistry(

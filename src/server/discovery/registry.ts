@@ -30,11 +30,6 @@ export type Registry = {
   readonly close: () => Promise<void>;
 };
 
-/** A retryable error: the registry is unreachable or has no leader. */
-export class UnavailableError extends Error {
-  override readonly name = 'RegistryTrouble';
-}
-
 /** Timeout of a registry request, in milliseconds. */
 export const REGISTRY_TIMEOUT_MS = 10_000;
 

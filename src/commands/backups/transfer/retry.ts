@@ -2,8 +2,7 @@
 
 import { setTimeout as wait } from 'node:timers/promises';
 import { KvorumError, Retry } from '../../../../include/errors.ts';
-import { retry } from '../../../base/retry.ts';
-import { UnavailableError } from '../../../server/discovery/registry.ts';
+import { retry, UnavailableError } from '../../../base/retry.ts';
 
 /** Delay between retries, in milliseconds. */
 const RETRY_PAUSE_MS = 500;

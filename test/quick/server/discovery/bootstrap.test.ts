@@ -1,12 +1,9 @@
 /** Cluster bootstrap through discovery, against an in-memory registry. */
 
 import t from 'tap';
+import { UnavailableError } from '../../../../src/base/retry.ts';
 import { registerAndWait, registrationId } from '../../../../src/server/discovery/bootstrap.ts';
-import {
-  type Registration,
-  type Registry,
-  UnavailableError,
-} from '../../../../src/server/discovery/registry.ts';
+import type { Registration, Registry } from '../../../../src/server/discovery/registry.ts';
 
 /** Creates a registry, and records the messages logged while members wait. */
 function createRegistry(size: string | undefined, ...values: string[]) {

@@ -3,6 +3,7 @@
 import t from 'tap';
 import { EventKind, type WatchEvent } from '../../../../../include/kvstore.ts';
 import { createRandom } from '../../../../../src/base/random.ts';
+import { UnavailableError } from '../../../../../src/base/retry.ts';
 import { RevisionWriter } from '../../../../../src/commands/backups/migrate/revision-writer.ts';
 import type {
   Guard,
@@ -11,7 +12,6 @@ import type {
   Write,
 } from '../../../../../src/commands/backups/migrate/side.ts';
 import { isUnavailable } from '../../../../../src/commands/backups/transfer/retry.ts';
-import { UnavailableError } from '../../../../../src/server/discovery/registry.ts';
 
 /** What happens to a write on its way. */
 const FATES = ['taken', 'taken', 'lost', 'answer lost', 'late'] as const;
