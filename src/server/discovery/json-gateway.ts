@@ -4,8 +4,8 @@
  */
 
 import { ServerError, type TlsFiles } from '../../../include/server.ts';
+import { type HttpRequest, type HttpResponse, sendHttpRequest } from '../../base/http-client.ts';
 import { UnavailableError } from '../../base/retry.ts';
-import { type HttpRequest, type HttpResponse, sendHttpRequest } from './http-client.ts';
 
 /** The messages of an overloaded server and of a limit on a rate. */
 const OVERLOADED = /too many requests|per second on each member/;

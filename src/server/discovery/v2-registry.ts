@@ -2,7 +2,7 @@
 
 import { setTimeout as pause } from 'node:timers/promises';
 import { ServerError, type TlsFiles } from '../../../include/server.ts';
-import { type HttpResponse, sendHttpRequest } from './http-client.ts';
+import { type HttpResponse, sendHttpRequest } from '../../base/http-client.ts';
 import { POLL_MS, type Registry } from './registry.ts';
 
 /** Long-poll timeout, after which the member list is read again, in milliseconds. */

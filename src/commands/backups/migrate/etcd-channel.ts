@@ -13,6 +13,7 @@ import type { TlsFiles } from '../../../../include/server.ts';
 import type { TlsClientSettings } from '../../../../include/tls.ts';
 import { onAbort } from '../../../base/abort.ts';
 import { messageOf } from '../../../base/errors.ts';
+import { tlsOptionsOf, unavailableError } from '../../../base/http-client.ts';
 import { decode } from '../../../etcd/protobuf/decode.ts';
 import { encode } from '../../../etcd/protobuf/encode.ts';
 import type { Method } from '../../../etcd/protobuf/schema.ts';
@@ -20,7 +21,6 @@ import { AuthService } from '../../../etcd/schema/auth.ts';
 import { MaintenanceService } from '../../../etcd/schema/maintenance.ts';
 import { RpcError } from '../../../gateway/calls/call.ts';
 import { HEAD_BYTES, MessageReader } from '../../../gateway/grpc/message-reader.ts';
-import { tlsOptionsOf, unavailableError } from '../../../server/discovery/http-client.ts';
 import { CommandError, ExitCode } from '../../line/errors.ts';
 import { ResponseTooLarge } from './side.ts';
 

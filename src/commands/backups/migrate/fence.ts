@@ -7,6 +7,7 @@
 
 import { GrpcCode } from '../../../../include/gateway.ts';
 import type { CopyReply } from '../../../../include/rpc.ts';
+import { sendHttpRequest } from '../../../base/http-client.ts';
 import { requestEach } from '../../../base/request-each.ts';
 import { AuthService } from '../../../etcd/schema/auth.ts';
 import {
@@ -15,7 +16,6 @@ import {
   AlarmType,
   MaintenanceService,
 } from '../../../etcd/schema/maintenance.ts';
-import { sendHttpRequest } from '../../../server/discovery/http-client.ts';
 import { CommandError, ExitCode } from '../../line/errors.ts';
 import { type EtcdChannel, ignoreStatus } from './etcd-channel.ts';
 

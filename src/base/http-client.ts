@@ -4,12 +4,12 @@ import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
 import { text } from 'node:stream/consumers';
 import type { ConnectionOptions } from 'node:tls';
-import type { TlsFiles } from '../../../include/server.ts';
-import { assert } from '../../base/assert.ts';
-import { messageOf } from '../../base/errors.ts';
-import { normalizePem } from '../../base/pem.ts';
-import { UnavailableError } from '../../base/retry.ts';
-import { readUserBytes } from '../../base/user-file.ts';
+import type { TlsFiles } from '../../include/server.ts';
+import { assert } from './assert.ts';
+import { messageOf } from './errors.ts';
+import { normalizePem } from './pem.ts';
+import { UnavailableError } from './retry.ts';
+import { readUserBytes } from './user-file.ts';
 
 /** The default timeout of a request, in milliseconds. */
 const TIMEOUT_MS = 10_000;
