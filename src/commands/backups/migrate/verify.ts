@@ -2,7 +2,7 @@
 
 import { formatByteSize } from '../../../base/byte-size.ts';
 import { CommandError, ExitCode, exitCodeOf } from '../../line/errors.ts';
-import { isUnavailable } from '../transfer/retry.ts';
+import { isUnavailable } from '../../line/retry.ts';
 import {
   type Comparison,
   compareAuth,

@@ -11,7 +11,7 @@ import { type Client, type RangeOptions, WatchError } from '../../../../include/
 import { ErrorCode } from '../../../../include/errors.ts';
 import { EventKind, type WatchEvent } from '../../../../include/kvstore.ts';
 import { hasCode } from '../../../base/errors.ts';
-import { type RetryOptions, retryTransient } from './retry.ts';
+import { type RetryOptions, retryTransient } from '../../line/retry.ts';
 
 /**
  * Yields the events from `startRevision` on, until `signal` aborts.

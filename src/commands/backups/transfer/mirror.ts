@@ -17,10 +17,10 @@ import { keyAfter } from '../../../base/key-prefix.ts';
 import { rangeRequest } from '../../../client/requests/key-requests.ts';
 import { CommandError, ExitCode } from '../../line/errors.ts';
 import { inOneHistory } from '../../line/one-history.ts';
+import { retryTransient } from '../../line/retry.ts';
 import { checkEndState, freeingSpace, shrinking } from './fit-quotas.ts';
 import { followPrefix } from './follow-prefix.ts';
 import { patientPages } from './patient-pages.ts';
-import { retryTransient } from './retry.ts';
 import {
   type BatchLimits,
   batchLimits,

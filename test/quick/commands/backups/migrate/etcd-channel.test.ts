@@ -8,7 +8,7 @@ import t, { type Test } from 'tap';
 import { GrpcCode } from '../../../../../include/gateway.ts';
 import { EtcdChannel } from '../../../../../src/commands/backups/migrate/etcd-channel.ts';
 import { createEtcdSide } from '../../../../../src/commands/backups/migrate/etcd-side.ts';
-import { isUnavailable } from '../../../../../src/commands/backups/transfer/retry.ts';
+import { isUnavailable } from '../../../../../src/commands/line/retry.ts';
 import { decode } from '../../../../../src/etcd/protobuf/decode.ts';
 import { WatchRequest } from '../../../../../src/etcd/schema/watch.ts';
 import { HEAD_BYTES } from '../../../../../src/gateway/grpc/message-reader.ts';

@@ -11,7 +11,7 @@ import type {
   TxnOutcome,
   Write,
 } from '../../../../../src/commands/backups/migrate/side.ts';
-import { isUnavailable } from '../../../../../src/commands/backups/transfer/retry.ts';
+import { isUnavailable } from '../../../../../src/commands/line/retry.ts';
 
 /** What happens to a write on its way. */
 const FATES = ['taken', 'taken', 'lost', 'answer lost', 'late'] as const;
