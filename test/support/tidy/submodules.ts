@@ -92,6 +92,7 @@ export const ROOMS: Readonly<Record<string, readonly string[]>> = {
     'security',
     'maintenance',
     'backups',
+    'migration',
     'monitoring',
     'membership',
     'coordination',

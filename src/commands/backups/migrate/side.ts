@@ -1,6 +1,6 @@
 /**
  * The interface to either cluster of a migration, source or destination. Transient failures reject
- * in the way that `retryTransient` (transfer/retry.ts) expects.
+ * in the way that `retryTransient` (line/retry.ts) expects.
  */
 
 import type { KeyValue, WatchEvent } from '../../../../include/kvstore.ts';

@@ -13,6 +13,7 @@ import type { Client, OperatorClient } from '../../../../include/client.ts';
 import { ErrorCode } from '../../../../include/errors.ts';
 import { EventKind, type KeyValue, type WatchEvent } from '../../../../include/kvstore.ts';
 import { hasCode, messageOf } from '../../../base/errors.ts';
+import { groupByRevision } from '../../../base/group-events.ts';
 import { keyAfter } from '../../../base/key-prefix.ts';
 import { rangeRequest } from '../../../client/requests/key-requests.ts';
 import { CommandError, ExitCode } from '../../line/errors.ts';
@@ -205,16 +206,4 @@ export class Mirror {
 
 function putOf({ key, value }: Pair): Write {
   return { key, sizeBytes: key.length + value.length, operation: { put: key, value } };
-}
-
-/** Groups events by revision. */
-export function groupByRevision(events: readonly WatchEvent[]): WatchEvent[][] {
-  const revisions: WatchEvent[][] = [];
-  let last = 0;
-  for (const event of events) {
-    if (event.kv.modRevision !== last) revisions.push([]);
-    revisions.at(-1)?.push(event);
-    last = event.kv.modRevision;
-  }
-  return revisions;
 }
