@@ -8,11 +8,11 @@ import { CopyAction, DowngradeAction, EventKind } from '../../include/kvstore.ts
 import { ErrorCode } from '../../include/rpc.ts';
 import { createRandom } from '../../src/base/random.ts';
 import { UnavailableError } from '../../src/base/retry.ts';
-import { CopyWriter, claimCopy } from '../../src/commands/backups/migrate/copy.ts';
-import { createKvorumSide } from '../../src/commands/backups/migrate/kvorum-side.ts';
-import { Migration, WATCH_BACKLOG_MAX } from '../../src/commands/backups/migrate/migration.ts';
-import type { Side } from '../../src/commands/backups/migrate/side.ts';
-import { Task } from '../../src/commands/backups/migrate/task.ts';
+import { CopyWriter, claimCopy } from '../../src/commands/migration/copy.ts';
+import { createKvorumSide } from '../../src/commands/migration/kvorum-side.ts';
+import { Migration, WATCH_BACKLOG_MAX } from '../../src/commands/migration/migration.ts';
+import type { Side } from '../../src/commands/migration/side.ts';
+import { Task } from '../../src/commands/migration/task.ts';
 import { createTerminal } from '../../src/commands/terminal/terminal.ts';
 import { AuthService } from '../../src/etcd/schema/auth.ts';
 import { KVService } from '../../src/etcd/schema/kv.ts';

@@ -3,7 +3,7 @@
 import { randomBytes } from 'node:crypto';
 import { readdirSync } from 'node:fs';
 import t, { type Test } from 'tap';
-import { createEtcdSide } from '../../src/commands/backups/migrate/etcd-side.ts';
+import { createEtcdSide } from '../../src/commands/migration/etcd-side.ts';
 import { MaintenanceService } from '../../src/etcd/schema/maintenance.ts';
 import { type ApiServer, startApiServer } from '../support/conformance/api-server.ts';
 import { put } from '../support/conformance/etcd-writes.ts';

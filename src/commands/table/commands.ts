@@ -65,7 +65,7 @@ const TOPICS: Readonly<Record<string, Modules>> = {
     export: () => import('../backups/export.ts'),
     import: () => import('../backups/import.ts'),
     'make-mirror': () => import('../backups/make-mirror.ts'),
-    migrate: () => import('../backups/migrate.ts'),
+    migrate: () => import('../migration/migrate.ts'),
   },
   Security: {
     auth: () => import('../security/auth.ts'),

@@ -1,12 +1,9 @@
 /** Writes to a real etcd, through the client of `kvorum migrate`. */
 
 import type { Test } from 'tap';
-import {
-  EtcdChannel,
-  type EtcdOptions,
-} from '../../../src/commands/backups/migrate/etcd-channel.ts';
-import { createEtcdSide } from '../../../src/commands/backups/migrate/etcd-side.ts';
-import type { Write } from '../../../src/commands/backups/migrate/side.ts';
+import { EtcdChannel, type EtcdOptions } from '../../../src/commands/migration/etcd-channel.ts';
+import { createEtcdSide } from '../../../src/commands/migration/etcd-side.ts';
+import type { Write } from '../../../src/commands/migration/side.ts';
 
 /** Connects to an etcd until the test ends. */
 export function connectEtcd(t: Test, endpoint: string, more: Partial<EtcdOptions> = {}) {

@@ -1,7 +1,7 @@
 /** Writes in a loop, and records what was acknowledged. */
 
 import type { Test } from 'tap';
-import type { EtcdChannel } from '../../../src/commands/backups/migrate/etcd-channel.ts';
+import type { EtcdChannel } from '../../../src/commands/migration/etcd-channel.ts';
 import { KVService } from '../../../src/etcd/schema/kv.ts';
 import { nextPoll, until } from '../wait.ts';
 

@@ -9,7 +9,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { basename, join } from 'node:path';
 import type { Test } from 'tap';
-import { EtcdChannel } from '../../../src/commands/backups/migrate/etcd-channel.ts';
+import { EtcdChannel } from '../../../src/commands/migration/etcd-channel.ts';
 import { KVService } from '../../../src/etcd/schema/kv.ts';
 import { MaintenanceService } from '../../../src/etcd/schema/maintenance.ts';
 import { createAuthority, issueCertificate } from '../../../src/tls/certificates/issue.ts';

@@ -1,11 +1,11 @@
 /** The procedures of `kvorum migrate`: following a source, cutting over, and giving that up. */
 
 import { setTimeout as wait } from 'node:timers/promises';
-import { CopyAction, CopyPhase } from '../../../../include/kvstore.ts';
-import type { CopyReply } from '../../../../include/rpc.ts';
-import { messageOf } from '../../../base/errors.ts';
-import type { Invocation } from '../../line/context.ts';
-import { CommandError, ExitCode } from '../../line/errors.ts';
+import { CopyAction, CopyPhase } from '../../../include/kvstore.ts';
+import type { CopyReply } from '../../../include/rpc.ts';
+import { messageOf } from '../../base/errors.ts';
+import type { Invocation } from '../line/context.ts';
+import { CommandError, ExitCode } from '../line/errors.ts';
 import { CopyWriter, claimCopy } from './copy.ts';
 import type { EtcdChannel } from './etcd-channel.ts';
 import { createEtcdSide } from './etcd-side.ts';

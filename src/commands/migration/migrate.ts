@@ -21,9 +21,9 @@ import { inOneHistory } from '../line/one-history.ts';
 import { type Flags, readLogin, type Settings } from '../line/settings.ts';
 import { quoteShellWord } from '../line/shell-tokenizer.ts';
 import { readTls } from '../line/tls-flags.ts';
-import type { EtcdOptions } from './migrate/etcd-channel.ts';
-import type { Clusters, Outcome } from './migrate/runner.ts';
-import { cannotFollow } from './migrate/side.ts';
+import type { EtcdOptions } from './etcd-channel.ts';
+import type { Clusters, Outcome } from './runner.ts';
+import { cannotFollow } from './side.ts';
 
 const MIGRATE_FLAGS = {
   from: {
@@ -108,8 +108,8 @@ export const command: Command = defineCommand({
     }
     checkModes(argv);
     const kvorum = await openInvocation(context, argv, undefined, 'history');
-    const { EtcdChannel } = await import('./migrate/etcd-channel.ts');
-    const { Divergence } = await import('./migrate/verify.ts');
+    const { EtcdChannel } = await import('./etcd-channel.ts');
+    const { Divergence } = await import('./verify.ts');
     const channel = new EtcdChannel(await readEtcdOptions(context, kvorum.settings, argv, given));
     try {
       const clusters = { kvorum, channel, isFromEtcd: from !== undefined };
@@ -140,9 +140,9 @@ function checkModes(argv: Argv): void {
 function migrate(context: CommandContext, argv: Argv, clusters: Clusters): Promise<Outcome> {
   const run = (finish: AbortSignal, outer: AbortSignal): Promise<Outcome> =>
     inOneHistory(clusters.kvorum.client, outer, async (signal) => {
-      const { abortCutover, compareOnly, cutOver, follow } = await import('./migrate/runner.ts');
-      const { Task } = await import('./migrate/task.ts');
-      const { refuseUnwritable } = await import('./migrate/readiness.ts');
+      const { abortCutover, compareOnly, cutOver, follow } = await import('./runner.ts');
+      const { Task } = await import('./task.ts');
+      const { refuseUnwritable } = await import('./readiness.ts');
       const task = new Task(context.terminal, signal, argv.verify === true || argv.abort === true);
       try {
         if (argv.verify) return await compareOnly(task, clusters);
@@ -211,7 +211,7 @@ async function readEtcdOptions(
       `"${endpoints}": expected host:port endpoints, either all with TLS or all without`,
     );
   }
-  const { tlsFilesOf } = await import('./migrate/etcd-channel.ts');
+  const { tlsFilesOf } = await import('./etcd-channel.ts');
   return {
     origins,
     ...(login === undefined ? {} : { login: { ...login, password: login.password ?? '' } }),

@@ -7,10 +7,10 @@
  * outcome can safely be retried.
  */
 
-import { ERRORS, ErrorCode } from '../../../../include/errors.ts';
-import { EventKind, TXN_OPS_MAX } from '../../../../include/kvstore.ts';
-import { messageOf } from '../../../base/errors.ts';
-import { CommandError, ExitCode } from '../../line/errors.ts';
+import { ERRORS, ErrorCode } from '../../../include/errors.ts';
+import { EventKind, TXN_OPS_MAX } from '../../../include/kvstore.ts';
+import { messageOf } from '../../base/errors.ts';
+import { CommandError, ExitCode } from '../line/errors.ts';
 import { replayOf, replayWritesMax } from './replay.ts';
 import {
   cannotFollow,

@@ -7,8 +7,8 @@
  * because etcd loads all that a watch from an old revision needs into memory at once.
  */
 
-import { EventKind } from '../../../../include/kvstore.ts';
-import { CommandError, ExitCode } from '../../line/errors.ts';
+import { EventKind } from '../../../include/kvstore.ts';
+import { CommandError, ExitCode } from '../line/errors.ts';
 import type { CopyWriter } from './copy.ts';
 import { Feed } from './feed.ts';
 import type { Image } from './image.ts';

@@ -6,12 +6,12 @@ import {
   type CopyOperation,
   CopyPhase,
   TXN_OPS_MAX,
-} from '../../../../include/kvstore.ts';
-import { type CopyReply, ErrorCode, FrameType, supports } from '../../../../include/rpc.ts';
-import { hasCode } from '../../../base/errors.ts';
-import type { CommandClient } from '../../../client/command-client.ts';
-import { txnRequest } from '../../../client/requests/transactions.ts';
-import { CommandError, ExitCode } from '../../line/errors.ts';
+} from '../../../include/kvstore.ts';
+import { type CopyReply, ErrorCode, FrameType, supports } from '../../../include/rpc.ts';
+import { hasCode } from '../../base/errors.ts';
+import type { CommandClient } from '../../client/command-client.ts';
+import { txnRequest } from '../../client/requests/transactions.ts';
+import { CommandError, ExitCode } from '../line/errors.ts';
 import { continuesVersions, withoutAbsentKeys } from './compacted-revision.ts';
 import { createKvorumSide, operationOf } from './kvorum-side.ts';
 import { replayOf } from './replay.ts';

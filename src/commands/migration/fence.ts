@@ -5,18 +5,18 @@
  * lifts only the fences of epochs that can no longer promote the copy, and never a real alarm.
  */
 
-import { GrpcCode } from '../../../../include/gateway.ts';
-import type { CopyReply } from '../../../../include/rpc.ts';
-import { sendHttpRequest } from '../../../base/http-client.ts';
-import { requestEach } from '../../../base/request-each.ts';
-import { AuthService } from '../../../etcd/schema/auth.ts';
+import { GrpcCode } from '../../../include/gateway.ts';
+import type { CopyReply } from '../../../include/rpc.ts';
+import { sendHttpRequest } from '../../base/http-client.ts';
+import { requestEach } from '../../base/request-each.ts';
+import { AuthService } from '../../etcd/schema/auth.ts';
 import {
   AlarmAction,
   type AlarmMember,
   AlarmType,
   MaintenanceService,
-} from '../../../etcd/schema/maintenance.ts';
-import { CommandError, ExitCode } from '../../line/errors.ts';
+} from '../../etcd/schema/maintenance.ts';
+import { CommandError, ExitCode } from '../line/errors.ts';
 import { type EtcdChannel, ignoreStatus } from './etcd-channel.ts';
 
 const CORRUPT = AlarmType.values.indexOf('CORRUPT');

@@ -1,9 +1,9 @@
 /** The watch on a migration's source ends rather than fall behind. */
 
 import t from 'tap';
-import { EventKind, type WatchEvent } from '../../../../../include/kvstore.ts';
-import { Feed, QUEUED_BYTES_MAX } from '../../../../../src/commands/backups/migrate/feed.ts';
-import { until } from '../../../../support/wait.ts';
+import { EventKind, type WatchEvent } from '../../../../include/kvstore.ts';
+import { Feed, QUEUED_BYTES_MAX } from '../../../../src/commands/migration/feed.ts';
+import { until } from '../../../support/wait.ts';
 
 t.test('a feed reads without a consumer, and ends its watch when its queue is full', async (t) => {
   const pair = {

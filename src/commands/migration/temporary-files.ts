@@ -6,7 +6,7 @@
 import { randomUUID } from 'node:crypto';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { CommandError, ExitCode } from '../../line/errors.ts';
+import { CommandError, ExitCode } from '../line/errors.ts';
 
 /** Returns an unused path for a temporary file. */
 export function temporaryPath(): string {

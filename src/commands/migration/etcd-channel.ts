@@ -8,20 +8,20 @@
 
 import { type ClientHttp2Session, connect, type IncomingHttpHeaders } from 'node:http2';
 import { unescape as decodePercent } from 'node:querystring';
-import { GrpcCode } from '../../../../include/gateway.ts';
-import type { TlsFiles } from '../../../../include/server.ts';
-import type { TlsClientSettings } from '../../../../include/tls.ts';
-import { onAbort } from '../../../base/abort.ts';
-import { messageOf } from '../../../base/errors.ts';
-import { tlsOptionsOf, unavailableError } from '../../../base/http-client.ts';
-import { decode } from '../../../etcd/protobuf/decode.ts';
-import { encode } from '../../../etcd/protobuf/encode.ts';
-import type { Method } from '../../../etcd/protobuf/schema.ts';
-import { AuthService } from '../../../etcd/schema/auth.ts';
-import { MaintenanceService } from '../../../etcd/schema/maintenance.ts';
-import { RpcError } from '../../../gateway/calls/call.ts';
-import { HEAD_BYTES, MessageReader } from '../../../gateway/grpc/message-reader.ts';
-import { CommandError, ExitCode } from '../../line/errors.ts';
+import { GrpcCode } from '../../../include/gateway.ts';
+import type { TlsFiles } from '../../../include/server.ts';
+import type { TlsClientSettings } from '../../../include/tls.ts';
+import { onAbort } from '../../base/abort.ts';
+import { messageOf } from '../../base/errors.ts';
+import { tlsOptionsOf, unavailableError } from '../../base/http-client.ts';
+import { decode } from '../../etcd/protobuf/decode.ts';
+import { encode } from '../../etcd/protobuf/encode.ts';
+import type { Method } from '../../etcd/protobuf/schema.ts';
+import { AuthService } from '../../etcd/schema/auth.ts';
+import { MaintenanceService } from '../../etcd/schema/maintenance.ts';
+import { RpcError } from '../../gateway/calls/call.ts';
+import { HEAD_BYTES, MessageReader } from '../../gateway/grpc/message-reader.ts';
+import { CommandError, ExitCode } from '../line/errors.ts';
 import { ResponseTooLarge } from './side.ts';
 
 /** Milliseconds without a response after which a call fails. etcd itself gives up after 7 s. */

@@ -6,7 +6,7 @@
  * the copy compacts them too.
  */
 
-import { COPY_CHANGES_MAX, EventKind, type WatchEvent } from '../../../../include/kvstore.ts';
+import { COPY_CHANGES_MAX, EventKind, type WatchEvent } from '../../../include/kvstore.ts';
 import type { KeyHistory } from './compare.ts';
 import { numberOf, type Revision, sizeOf } from './side.ts';
 

@@ -5,14 +5,14 @@ import { createServer as createHttpServer } from 'node:http';
 import { createServer } from 'node:http2';
 import type { AddressInfo, Server } from 'node:net';
 import t, { type Test } from 'tap';
-import { GrpcCode } from '../../../../../include/gateway.ts';
-import { EtcdChannel } from '../../../../../src/commands/backups/migrate/etcd-channel.ts';
-import { createEtcdSide } from '../../../../../src/commands/backups/migrate/etcd-side.ts';
-import { isUnavailable } from '../../../../../src/commands/line/retry.ts';
-import { decode } from '../../../../../src/etcd/protobuf/decode.ts';
-import { WatchRequest } from '../../../../../src/etcd/schema/watch.ts';
-import { HEAD_BYTES } from '../../../../../src/gateway/grpc/message-reader.ts';
-import { freePorts } from '../../../../support/free-ports.ts';
+import { GrpcCode } from '../../../../include/gateway.ts';
+import { isUnavailable } from '../../../../src/commands/line/retry.ts';
+import { EtcdChannel } from '../../../../src/commands/migration/etcd-channel.ts';
+import { createEtcdSide } from '../../../../src/commands/migration/etcd-side.ts';
+import { decode } from '../../../../src/etcd/protobuf/decode.ts';
+import { WatchRequest } from '../../../../src/etcd/schema/watch.ts';
+import { HEAD_BYTES } from '../../../../src/gateway/grpc/message-reader.ts';
+import { freePorts } from '../../../support/free-ports.ts';
 
 async function listen(t: Test, server: Server): Promise<string> {
   await once(server.listen(0, '127.0.0.1'), 'listening');

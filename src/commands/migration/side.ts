@@ -3,8 +3,8 @@
  * in the way that `retryTransient` (line/retry.ts) expects.
  */
 
-import type { KeyValue, WatchEvent } from '../../../../include/kvstore.ts';
-import { CommandError, ExitCode } from '../../line/errors.ts';
+import type { KeyValue, WatchEvent } from '../../../include/kvstore.ts';
+import { CommandError, ExitCode } from '../line/errors.ts';
 
 /** A write operation. A group is a nested transaction. */
 export type Write =

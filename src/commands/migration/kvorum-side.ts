@@ -1,16 +1,16 @@
 /** The kvorum side of a migration, using the native client. */
 
-import type { Client, Operation } from '../../../../include/client.ts';
-import { ErrorCode, KvorumError } from '../../../../include/errors.ts';
-import type { WatchEvent } from '../../../../include/kvstore.ts';
-import { createSystemClock } from '../../../base/clock.ts';
-import { hasCode } from '../../../base/errors.ts';
-import { FIRST_KEY, keyAfter } from '../../../base/key-prefix.ts';
-import { UnavailableError } from '../../../base/retry.ts';
-import { saveDatabase } from '../../../etcd/store/export.ts';
-import { memberIdOf } from '../../../gateway/calls/member-id.ts';
-import { whenAborted } from '../../line/interrupts.ts';
-import { surveyNodes } from '../../line/survey.ts';
+import type { Client, Operation } from '../../../include/client.ts';
+import { ErrorCode, KvorumError } from '../../../include/errors.ts';
+import type { WatchEvent } from '../../../include/kvstore.ts';
+import { createSystemClock } from '../../base/clock.ts';
+import { hasCode } from '../../base/errors.ts';
+import { FIRST_KEY, keyAfter } from '../../base/key-prefix.ts';
+import { UnavailableError } from '../../base/retry.ts';
+import { saveDatabase } from '../../etcd/store/export.ts';
+import { memberIdOf } from '../../gateway/calls/member-id.ts';
+import { whenAborted } from '../line/interrupts.ts';
+import { surveyNodes } from '../line/survey.ts';
 import type { Side, Write } from './side.ts';
 
 /** Concurrent writes share one WAL fsync. Going beyond this many gains little. */

@@ -3,10 +3,10 @@
  * needed no more than that. It is slow, and covers neither users nor the TTLs of leases.
  */
 
-import { EventKind } from '../../../../include/kvstore.ts';
-import { ErrorCode } from '../../../../include/rpc.ts';
-import { hasCode } from '../../../base/errors.ts';
-import { FIRST_KEY, keyAfter } from '../../../base/key-prefix.ts';
+import { EventKind } from '../../../include/kvstore.ts';
+import { ErrorCode } from '../../../include/rpc.ts';
+import { hasCode } from '../../base/errors.ts';
+import { FIRST_KEY, keyAfter } from '../../base/key-prefix.ts';
 import { compareKeys, type KeyHistory } from './compare.ts';
 import { EtcdRejection } from './etcd-channel.ts';
 import type { Side } from './side.ts';

@@ -1,8 +1,8 @@
 /** Lease mirroring in a migration: no lease ends at the destination before its keys are deleted. */
 
 import t from 'tap';
-import { LeaseMirror } from '../../../../../src/commands/backups/migrate/leases.ts';
-import { until } from '../../../../support/wait.ts';
+import { LeaseMirror } from '../../../../src/commands/migration/leases.ts';
+import { until } from '../../../support/wait.ts';
 
 /** A mirror from a source with these TTLs to a destination that has lease 2, with keys. */
 function createMirror(ttls: Record<string, number>) {

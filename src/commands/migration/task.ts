@@ -1,9 +1,9 @@
 /** What every step of a migration shares: progress on stderr, retries and cancellation. */
 
-import { CommandError, exitCodeOf } from '../../line/errors.ts';
-import { isUnavailable, retryTransient } from '../../line/retry.ts';
-import { ProgressLine } from '../../terminal/progress-line.ts';
-import type { Terminal } from '../../terminal/terminal.ts';
+import { CommandError, exitCodeOf } from '../line/errors.ts';
+import { isUnavailable, retryTransient } from '../line/retry.ts';
+import { ProgressLine } from '../terminal/progress-line.ts';
+import type { Terminal } from '../terminal/terminal.ts';
 
 /** Milliseconds between progress lines of one step: on a TTY, and otherwise. */
 const DRAW_MS = 100;
