@@ -14,7 +14,7 @@ import type { Revision } from './side.ts';
 const PAGE_KEYS_MAX = 1_000;
 
 /** Drops the deletions of keys that the copy has never received. */
-export async function withoutAbsentKeys(client: Client, events: Revision): Promise<Revision> {
+export async function withoutAbsentKeys(destination: Client, events: Revision): Promise<Revision> {
   const deleted = events.filter(({ kind }) => kind === EventKind.Delete).map(({ kv }) => kv.key);
   if (deleted.length === 0) return events;
   deleted.sort(Buffer.compare);
@@ -22,7 +22,7 @@ export async function withoutAbsentKeys(client: Client, events: Revision): Promi
   const rangeEnd = keyAfter(deleted.at(-1)!);
   for (let start: Buffer | undefined = deleted[0]!; start !== undefined; ) {
     const page = { rangeEnd, limit: PAGE_KEYS_MAX, keysOnly: true, uncounted: true };
-    const { kvs, more }: RangeReply = await client.range(start, page);
+    const { kvs, more }: RangeReply = await destination.range(start, page);
     for (const { key } of kvs) absent.delete(key.toString('latin1'));
     start = more ? keyAfter(kvs.at(-1)!.key) : undefined;
   }
@@ -30,12 +30,12 @@ export async function withoutAbsentKeys(client: Client, events: Revision): Promi
 }
 
 /** Returns whether ordinary puts would give the keys the source's versions and create revisions. */
-export async function continuesVersions(client: Client, events: Revision): Promise<boolean> {
+export async function continuesVersions(destination: Client, events: Revision): Promise<boolean> {
   let continues = true;
   const puts = events.filter(({ kind }) => kind === EventKind.Put);
   await requestEach(puts, async ({ kv }) => {
-    const [own] = (await client.range(kv.key, { keysOnly: true })).kvs;
-    const { version, createRevision } = own ?? { version: 0, createRevision: kv.modRevision };
+    const [stored] = (await destination.range(kv.key, { keysOnly: true })).kvs;
+    const { version, createRevision } = stored ?? { version: 0, createRevision: kv.modRevision };
     if (kv.version !== version + 1 || kv.createRevision !== createRevision) continues = false;
   });
   return continues;

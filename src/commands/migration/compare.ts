@@ -23,6 +23,9 @@ export const DIFFERENCES_MAX = 10;
 const RUN_BYTES = 8 * 1024 * 1024;
 const KEYS_PER_ITERATION = 4_096;
 
+/** The sides, by their number in a digest. */
+const SIDES = ['source', 'destination'] as const;
+
 const FIELDS = ['createRevision', 'modRevision', 'version', 'lease'] as const;
 const FIELDS_OFFSET = 7;
 const HASH_OFFSET = FIELDS_OFFSET + 8 * FIELDS.length;
@@ -40,8 +43,8 @@ export type Comparison = {
 /** What a comparison of keys needs from an image. */
 export type KeyHistory = Pick<Image, 'revision' | 'compactRevision' | 'changes'>;
 
-/** A key's last digest in the source and in the destination. */
-type Versions = { readonly key: Buffer; readonly digests: (Buffer | undefined)[] };
+/** A key's last digest on each side. */
+type Versions = { readonly key: Buffer; source?: Buffer; destination?: Buffer };
 
 /**
  * Compares the keys. If the source has compacted beyond the destination's revision, the keys that
@@ -70,13 +73,16 @@ export async function compareKeys(
         onProgress(`${position} changes read`);
       }
     }
-    for (const { key, digests } of versionsOf(sorter)) {
-      const [ours, theirs] = digests.map((each) => (fieldOf(each, 'version') ? each : undefined));
-      if (theirs !== undefined) keyCount += 1;
-      if (sourceRevision > revision && theirs !== undefined && digests[0] === undefined) {
+    for (const { key, ...last } of versionsOf(sorter)) {
+      const [inSource, inDestination] = [
+        unlessDeleted(last.source),
+        unlessDeleted(last.destination),
+      ];
+      if (inDestination !== undefined) keyCount += 1;
+      if (sourceRevision > revision && inDestination !== undefined && last.source === undefined) {
         vanished.push(Buffer.from(key));
-      } else if (fieldOf(digests[0], 'modRevision') <= revision) {
-        const found = differences.length < DIFFERENCES_MAX && differenceOf(ours, theirs);
+      } else if (fieldOf(last.source, 'modRevision') <= revision) {
+        const found = differences.length < DIFFERENCES_MAX && differenceOf(inSource, inDestination);
         if (found) differences.push(`${goQuote(key)}: ${found}`);
       }
       visitCount += 1;
@@ -105,31 +111,36 @@ function fieldOf(digest: Buffer | undefined, name: (typeof FIELDS)[number]): big
   return digest?.readBigInt64BE(FIELDS_OFFSET + 8 * FIELDS.indexOf(name)) ?? 0n;
 }
 
+function unlessDeleted(digest: Buffer | undefined): Buffer | undefined {
+  return fieldOf(digest, 'version') ? digest : undefined;
+}
+
 function* versionsOf(sorter: PairSorter): Generator<Versions> {
   let last: Versions | undefined;
   for (const { key, rest } of sorter.pairs()) {
     if (!last?.key.equals(key)) {
       if (last !== undefined) yield last;
-      last = { key: Buffer.from(key), digests: [undefined, undefined] };
+      last = { key: Buffer.from(key) };
     }
-    last.digests[rest[0]!] = Buffer.from(rest);
+    last[SIDES[rest[0]!]!] = Buffer.from(rest);
   }
   if (last !== undefined) yield last;
 }
 
 /** Describes how a key differs between the clusters. The text is empty if it does not. */
-function differenceOf(ours: Buffer | undefined, theirs: Buffer | undefined): string {
-  if (ours === undefined || theirs === undefined) return ours === theirs ? '' : onlyIn(ours);
-  const parts = FIELDS.filter((name) => fieldOf(ours, name) !== fieldOf(theirs, name)).map(
-    (name) => `${name} ${fieldOf(ours, name)} and ${fieldOf(theirs, name)}`,
+function differenceOf(source: Buffer | undefined, destination: Buffer | undefined): string {
+  if (source === undefined || destination === undefined)
+    return source === destination ? '' : onlyIn(source);
+  const parts = FIELDS.filter((name) => fieldOf(source, name) !== fieldOf(destination, name)).map(
+    (name) => `${name} ${fieldOf(source, name)} and ${fieldOf(destination, name)}`,
   );
-  if (!ours.subarray(HASH_OFFSET).equals(theirs.subarray(HASH_OFFSET)))
+  if (!source.subarray(HASH_OFFSET).equals(destination.subarray(HASH_OFFSET)))
     parts.push('different value');
   return parts.join(', ');
 }
 
-function onlyIn(ours: unknown): string {
-  return `only in the ${ours === undefined ? 'destination' : 'source'}`;
+function onlyIn(inSource: unknown): string {
+  return `only in the ${inSource === undefined ? 'destination' : 'source'}`;
 }
 
 /**
@@ -137,23 +148,24 @@ function onlyIn(ours: unknown): string {
  * in the destination changes nothing: its keys would be differences.
  */
 export function compareLeases(source: Image, destination: Image): string[] {
-  const theirs = destination.leases();
-  return [...source.leases()].flatMap(([id, ttlSeconds]) => {
-    const other = theirs.get(id);
-    if (other === ttlSeconds) return [];
-    const ttls = `TTL ${ttlSeconds} in the source and ${other} in the destination`;
-    const found = other === undefined ? onlyIn(id) : ttls;
+  const destinationTtls = destination.leases();
+  return [...source.leases()].flatMap(([id, inSource]) => {
+    const inDestination = destinationTtls.get(id);
+    if (inDestination === inSource) return [];
+    const ttls = `TTL ${inSource} in the source and ${inDestination} in the destination`;
+    const found = inDestination === undefined ? onlyIn(inSource) : ttls;
     return `lease ${id.toString(16)}: ${found}`;
   });
 }
 
 /** Returns the differences in users, roles, and whether authentication is enabled. */
 export function compareAuth(source: Image, destination: Image): string[] {
-  const [ours, theirs] = [authOf(source), authOf(destination)];
-  return [...new Set([...ours.keys(), ...theirs.keys()])].flatMap((name) => {
-    const [own, other] = [ours.get(name), theirs.get(name)];
-    if (own === undefined || other === undefined) return `${name}: ${onlyIn(own)}`;
-    const parts = Object.keys(own).filter((part) => own[part] !== other[part]);
+  const [sourceAuth, destinationAuth] = [authOf(source), authOf(destination)];
+  return [...new Set([...sourceAuth.keys(), ...destinationAuth.keys()])].flatMap((name) => {
+    const [inSource, inDestination] = [sourceAuth.get(name), destinationAuth.get(name)];
+    if (inSource === undefined || inDestination === undefined)
+      return `${name}: ${onlyIn(inSource)}`;
+    const parts = Object.keys(inSource).filter((part) => inSource[part] !== inDestination[part]);
     return parts.length === 0 ? [] : `${name}: different ${parts.join(', ')}`;
   });
 }

@@ -103,16 +103,18 @@ export class CopyWriter implements Writer {
   /** Prefers a transaction, which is short for adjacent deletions, and is applied in steps. */
   async #writeLarge(events: Revision): Promise<void> {
     const [client, revision] = [this.#client, numberOf(events)];
-    const side = createKvorumSide(client);
+    const destination = createKvorumSide(client);
     // An attempt without a response may have applied it.
-    this.revision = await side.revision();
+    this.revision = await destination.revision();
     if (this.revision >= revision) return;
     const [after, isCompacted] = [revision - 1, revision <= this.compactedUpTo];
     await this.skipTo(after);
     const left = isCompacted ? await withoutAbsentKeys(client, events) : events;
     const isLarge = left.length > COPY_CHANGES_MAX;
     const isOrdinary = isLarge && (!isCompacted || (await continuesVersions(client, left)));
-    const writes = isOrdinary ? await replayOf(left, side.countKeys, TXN_OPS_MAX) : undefined;
+    const writes = isOrdinary
+      ? await replayOf(left, destination.countKeys, TXN_OPS_MAX)
+      : undefined;
     if (writes !== undefined) {
       const txn = txnRequest({ then: writes.map(operationOf) });
       return this.#send({ action: CopyAction.ReplayTxn, after, txn });

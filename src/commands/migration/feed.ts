@@ -43,9 +43,9 @@ export class Feed {
   }
 
   /** Waits for a revision that the source has, and takes all. Returns fewer if the feed ends. */
-  async take(target: number): Promise<readonly Revision[]> {
+  async take(revision: number): Promise<readonly Revision[]> {
     const timer = setTimeout(() => this.#giveUp(), STALL_MS_MAX);
-    while (numberOf(this.#queue.at(-1) ?? []) < target && !this.#ended.signal.aborted) {
+    while (numberOf(this.#queue.at(-1) ?? []) < revision && !this.#ended.signal.aborted) {
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
       });

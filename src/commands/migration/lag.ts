@@ -15,11 +15,11 @@ export class Lag {
   #samples: Sample[] = [];
 
   /** Records the current revisions of the source and the destination. Called periodically. */
-  sample(sourceRevision: number, revision: number): void {
+  sample(sourceRevision: number, destinationRevision: number): void {
     const atMs = performance.now();
-    this.revisionCount = Math.max(0, sourceRevision - revision);
+    this.revisionCount = Math.max(0, sourceRevision - destinationRevision);
     this.#samples.push({ revision: sourceRevision, atMs });
-    this.#samples = this.#samples.filter((sample) => sample.revision > revision);
+    this.#samples = this.#samples.filter((sample) => sample.revision > destinationRevision);
     if (this.#samples.length > SAMPLES_MAX)
       this.#samples = this.#samples.filter((_, slot) => slot % 2 === 0);
     this.seconds = (atMs - (this.#samples[0]?.atMs ?? atMs)) / 1_000;

@@ -88,14 +88,15 @@ export class Migration {
 
   /** Replays every revision that the source has now. */
   async catchUp(): Promise<void> {
-    const target = await this.#sourceRevision();
-    this.#lag.sample(target, this.#writer.revision);
+    const sourceRevision = await this.#sourceRevision();
+    this.#lag.sample(sourceRevision, this.#writer.revision);
     do {
       if (this.#feed?.isExhausted() !== false) await this.#resume();
-      else if (this.#writer.revision < target) await this.#replayFeed(this.#feed, target);
-      this.#lag.sample(target, this.#writer.revision);
+      else if (this.#writer.revision < sourceRevision)
+        await this.#replayFeed(this.#feed, sourceRevision);
+      this.#lag.sample(sourceRevision, this.#writer.revision);
       this.#task.report('', lagText(this.#lag, this.#writer.revision));
-    } while (this.#writer.revision < target);
+    } while (this.#writer.revision < sourceRevision);
   }
 
   /** Catches up, and also copies what no watch reports: leases without keys, and compactions. */
@@ -115,8 +116,9 @@ export class Migration {
     return revision;
   }
 
-  async #replayFeed(feed: Feed, target: number): Promise<void> {
-    const revisions = await feed.take(this.#hasSnapshots ? target : this.#writer.revision + 1);
+  async #replayFeed(feed: Feed, sourceRevision: number): Promise<void> {
+    const awaited = this.#hasSnapshots ? sourceRevision : this.#writer.revision + 1;
+    const revisions = await feed.take(awaited);
     if (revisions.length === 0) return;
     // A watch of etcd 3.4 silently misses a deletion at a revision that was compacted just before.
     if (this.#copy !== undefined && numberOf(revisions[0]!) > this.#writer.revision + 1)
@@ -206,20 +208,18 @@ export class Migration {
   }
 
   /** Compares the destination with an image of the source. Returns the keys that have vanished. */
-  #compare(image: Image, coversLeases: boolean): Promise<readonly Buffer[]> {
-    return withImage(this.#task, 'the destination', this.#destination, async (own) => {
+  #compare(source: Image, coversLeases: boolean): Promise<readonly Buffer[]> {
+    return withImage(this.#task, 'the destination', this.#destination, async (destination) => {
       const isCopy = this.#copy !== undefined;
-      if (!isCopy && image.compactRevision > own.revision) {
+      if (!isCopy && source.compactRevision > destination.revision) {
         const what = 'the source has compacted its history before revision';
-        throw cannotFollow(`${what} ${image.compactRevision}`);
+        throw cannotFollow(`${what} ${source.compactRevision}`);
       }
-      const { keyCount, vanished } = await compareImages(this.#task, image, own, {
-        coversLeases,
-        isCopy,
-      });
-      this.#writer.revision = own.revision;
+      const scope = { coversLeases, isCopy };
+      const { keyCount, vanished } = await compareImages(this.#task, source, destination, scope);
+      this.#writer.revision = destination.revision;
       this.#keyCount = keyCount;
-      this.#leases.adopt(own.leases());
+      this.#leases.adopt(destination.leases());
       return vanished;
     });
   }

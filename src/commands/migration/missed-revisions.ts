@@ -17,13 +17,13 @@ const DELETED = { value: Buffer.alloc(0), createRevision: 0, version: 0, lease: 
 
 /** Yields the revisions after `after` in batches. Compacted ones may be left out. */
 export async function* missedRevisions(
-  image: KeyHistory,
+  source: KeyHistory,
   after: number,
   vanished: readonly Buffer[],
 ): AsyncGenerator<readonly Revision[]> {
   const batch: Revision[] = [];
   let sizeBytes = 0;
-  for await (const revision of withDeletions(image, after, vanished)) {
+  for await (const revision of withDeletions(source, after, vanished)) {
     batch.push(revision);
     sizeBytes += sizeOf(revision);
     if (sizeBytes < BATCH_BYTES) continue;
@@ -34,22 +34,22 @@ export async function* missedRevisions(
 }
 
 async function* withDeletions(
-  image: KeyHistory,
+  source: KeyHistory,
   after: number,
   vanished: readonly Buffer[],
 ): AsyncGenerator<Revision> {
   let [next, doneCount] = [after + 1, 0];
   // Stored revisions take deletions while they stay small. The empty ones share the rest.
-  let [emptyCount, spareCount] = [image.compactRevision - after, 0];
+  let [emptyCount, spareCount] = [source.compactRevision - after, 0];
   const spareOf = (stored: Revision): number => Math.max(0, COPY_CHANGES_MAX - stored.length);
-  for await (const stored of vanished.length > 0 ? storedRevisions(image, after) : []) {
-    if (numberOf(stored) > image.compactRevision) break;
+  for await (const stored of vanished.length > 0 ? storedRevisions(source, after) : []) {
+    if (numberOf(stored) > source.compactRevision) break;
     emptyCount -= 1;
     spareCount += spareOf(stored);
   }
   /** Takes the deletions for the revision `next`. The last compacted revision takes the rest. */
   const deletions = (wanted: number): WatchEvent[] => {
-    const end = next === image.compactRevision ? undefined : doneCount + wanted;
+    const end = next === source.compactRevision ? undefined : doneCount + wanted;
     const keys = vanished.slice(doneCount, end);
     doneCount += keys.length;
     const pair = { ...DELETED, modRevision: next };
@@ -64,18 +64,18 @@ async function* withDeletions(
     }
     next = end;
   }
-  for await (const stored of storedRevisions(image, after)) {
+  for await (const stored of storedRevisions(source, after)) {
     yield* fillBefore(numberOf(stored));
     yield [...stored, ...deletions(spareOf(stored))];
     spareCount -= spareOf(stored);
     next += 1;
   }
-  yield* fillBefore(image.compactRevision + 1);
+  yield* fillBefore(source.compactRevision + 1);
 }
 
-async function* storedRevisions(image: KeyHistory, after: number): AsyncGenerator<Revision> {
+async function* storedRevisions(source: KeyHistory, after: number): AsyncGenerator<Revision> {
   const open: WatchEvent[] = [];
-  for await (const events of image.changes()) {
+  for await (const events of source.changes()) {
     for (const event of events) {
       if (open.length > 0 && event.kv.modRevision !== numberOf(open)) yield open.splice(0);
       if (event.kv.modRevision > after) open.push(event);

@@ -38,36 +38,37 @@ function foreignWrite(expected: number, found: number): CommandError {
 export class RevisionWriter implements Writer {
   /** The destination's last known revision. */
   revision = 0;
-  readonly #side: Side;
+  readonly #destination: Side;
   /** True if the destination may be ahead of `revision`. */
   #isStale = false;
   /** The destination's --max-txn-ops, as far as its rejections have shown it. */
   #operationsMax: number = TXN_OPS_MAX;
 
-  constructor(side: Side) {
-    this.#side = side;
+  constructor(destination: Side) {
+    this.#destination = destination;
   }
 
   async setLease(id: bigint, ttlSeconds: number): Promise<void> {
-    if ((await this.#side.renewLease(id)) <= 0) await this.#side.grantLease(id, ttlSeconds);
+    if ((await this.#destination.renewLease(id)) <= 0)
+      await this.#destination.grantLease(id, ttlSeconds);
   }
 
   async dropLease(id: bigint): Promise<boolean> {
-    if (await this.#side.hasLeaseKeys(id)) return false;
-    if ((await this.#side.renewLease(id)) > 0) await this.#side.revokeLease(id);
+    if (await this.#destination.hasLeaseKeys(id)) return false;
+    if ((await this.#destination.renewLease(id)) > 0) await this.#destination.revokeLease(id);
     return true;
   }
 
   async write(revisions: readonly Revision[]): Promise<void> {
     if (this.#isStale) await this.#recover(revisions);
     const left = revisions.filter((events) => numberOf(events) > this.revision);
-    const count = countPipelined(left, this.#side.writesInFlightMax, this.#operationsMax);
+    const count = countPipelined(left, this.#destination.writesInFlightMax, this.#operationsMax);
     const pipelined = left.slice(0, count);
     const writes = await Promise.all(pipelined.map((events) => this.#writesOf(events)));
     this.#isStale = true;
     const results = await Promise.allSettled(
       pipelined.map((events, slot) => {
-        return this.#side.write(writes[slot] ?? [], guardsOf(events, pipelined[slot - 1]));
+        return this.#destination.write(writes[slot] ?? [], guardsOf(events, pipelined[slot - 1]));
       }),
     );
     for (const [slot, result] of results.entries()) {
@@ -90,14 +91,14 @@ export class RevisionWriter implements Writer {
 
   /** Finds out which writes took effect. A revision counts only if it has the source's changes. */
   async #recover(revisions: readonly Revision[]): Promise<void> {
-    const found = await this.#side.revision();
+    const found = await this.#destination.revision();
     for (const events of revisions) {
       const number = numberOf(events);
       if (number <= this.revision || number > found) continue;
       const { kind, kv } = events.at(-1)!;
-      const own = await this.#side.get(kv.key, number);
-      const isPut = own?.modRevision === number && own.value.equals(kv.value);
-      if (kind === EventKind.Put ? !isPut : own !== undefined) break;
+      const stored = await this.#destination.get(kv.key, number);
+      const isPut = stored?.modRevision === number && stored.value.equals(kv.value);
+      if (kind === EventKind.Put ? !isPut : stored !== undefined) break;
       this.revision = number;
     }
     if (found !== this.revision) throw foreignWrite(this.revision, found);
@@ -105,7 +106,7 @@ export class RevisionWriter implements Writer {
   }
 
   async #writesOf(events: Revision): Promise<readonly Write[]> {
-    const writes = await replayOf(events, this.#side.countKeys, this.#operationsMax);
+    const writes = await replayOf(events, this.#destination.countKeys, this.#operationsMax);
     if (writes !== undefined) return writes;
     const writesMax = replayWritesMax(this.#operationsMax);
     const what = `revision ${numberOf(events)} exceeds the limit of ${writesMax} writes`;

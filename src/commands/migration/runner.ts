@@ -95,9 +95,9 @@ export async function follow(
   if (copy !== undefined) await migration.reconcile();
   else if (follows) await migration.compareAgain();
   const text = describe(migration.position);
-  const latest = await task.retry('the source', source.revision);
-  if (copy !== undefined || latest === migration.position.revision) return { text };
-  const what = `the source has advanced to revision ${latest}, by a write or an expired lease`;
+  const sourceRevision = await task.retry('the source', source.revision);
+  if (copy !== undefined || sourceRevision === migration.position.revision) return { text };
+  const what = `the source has advanced to revision ${sourceRevision}, by a write or an expired lease`;
   const other = isFromEtcd ? 'restore with --copy and use --cutover' : 'move a snapshot instead';
   return { text, problem: `${what}: stop all writers and run this command again, or ${other}` };
 }

@@ -80,16 +80,18 @@ export function verify(
   destination: Side,
   isCopy: boolean,
 ): Promise<Agreement> {
-  return withImage(task, 'the destination', destination, (theirs) =>
-    withImage(task, 'the source', source, async (ours) => {
-      const { revision } = theirs;
-      if (ours.compactRevision > revision) {
+  return withImage(task, 'the destination', destination, (destinationImage) =>
+    withImage(task, 'the source', source, async (sourceImage) => {
+      const { revision } = destinationImage;
+      if (sourceImage.compactRevision > revision) {
         const what = `the source has compacted revision ${revision}, at which the destination is`;
         throw new CommandError(ExitCode.Error, `${what}: use --until-equal to catch up first`);
       }
-      const { keyCount } = await compareImages(task, ours, theirs, { coversLeases: false, isCopy });
+      const scope = { coversLeases: false, isCopy };
+      const { keyCount } = await compareImages(task, sourceImage, destinationImage, scope);
       // Leases have no revisions, so one that differs may have been granted a moment ago.
-      const leases = ours.revision === revision ? compareLeases(ours, theirs) : [];
+      const leases =
+        sourceImage.revision === revision ? compareLeases(sourceImage, destinationImage) : [];
       for (const each of leases.slice(0, DIFFERENCES_MAX)) task.warnOnce(each);
       return { revision, keyCount };
     }),
@@ -97,9 +99,8 @@ export function verify(
 }
 
 /** Throws if the destination is ahead: it has another origin or another writer. */
-export function checkOrder(sourceRevision: number, revision: number): void {
-  if (revision <= sourceRevision) return;
-  throw cannotFollow(
-    `the destination is at revision ${revision}, ahead of the source at ${sourceRevision}`,
-  );
+export function checkOrder(sourceRevision: number, destinationRevision: number): void {
+  if (destinationRevision <= sourceRevision) return;
+  const what = `the destination is at revision ${destinationRevision}`;
+  throw cannotFollow(`${what}, ahead of the source at ${sourceRevision}`);
 }

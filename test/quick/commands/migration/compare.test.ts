@@ -23,8 +23,12 @@ function historyOf(pairs: readonly KeyValue[], compactRevision = 0): KeyHistory 
   return { revision: 3, compactRevision, changes };
 }
 
-async function compare(ours: readonly KeyValue[], theirs: readonly KeyValue[]) {
-  const { keyCount, differences } = await compareKeys(historyOf(ours), historyOf(theirs), () => {});
+async function compare(source: readonly KeyValue[], destination: readonly KeyValue[]) {
+  const { keyCount, differences } = await compareKeys(
+    historyOf(source),
+    historyOf(destination),
+    () => {},
+  );
   return { keyCount, differences };
 }
 
@@ -35,13 +39,13 @@ t.test('equal clusters have no difference', async (t) => {
 });
 
 t.test('differing fields and keys on only one side are reported', async (t) => {
-  const ours = [pair('a'), pair('b'), pair('c'), pair('d', { lease: 7n }), pair('f')];
-  const theirs = [
+  const source = [pair('a'), pair('b'), pair('c'), pair('d', { lease: 7n }), pair('f')];
+  const destination = [
     pair('b', { value: Buffer.from('w') }),
     pair('c', { createRevision: 1, modRevision: 1, version: 1 }),
     ...[pair('d'), pair('e'), pair('f'), pair('z')],
   ];
-  t.strictSame(await compare(ours, theirs), {
+  t.strictSame(await compare(source, destination), {
     keyCount: 6,
     differences: [
       '"a": only in the source',
@@ -61,19 +65,19 @@ t.test('the comparison stops at the maximum number of differences', async (t) =>
 
 t.test('only the last change up to the revision counts', async (t) => {
   const older = ['a', 'b'].map((key) => pair(key, { modRevision: 2, version: 1 }));
-  const ours = [...older, pair('a'), pair('b', { version: 0 }), pair('a', { modRevision: 4 })];
-  t.strictSame(await compare(ours, [pair('a')]), { keyCount: 1, differences: [] });
+  const source = [...older, pair('a'), pair('b', { version: 0 }), pair('a', { modRevision: 4 })];
+  t.strictSame(await compare(source, [pair('a')]), { keyCount: 1, differences: [] });
 });
 
 t.test(
   'beyond a compaction, unchanged keys are compared and missing ones have vanished',
   async (t) => {
-    const ours = historyOf(
+    const source = historyOf(
       [pair('a'), pair('b', { modRevision: 5 }), pair('c', { modRevision: 9 })],
       7,
     );
-    const theirs = historyOf([pair('a', { version: 1 }), pair('b'), pair('c'), pair('d')]);
-    const { differences, vanished } = await compareKeys(ours, theirs, () => {});
+    const destination = historyOf([pair('a', { version: 1 }), pair('b'), pair('c'), pair('d')]);
+    const { differences, vanished } = await compareKeys(source, destination, () => {});
     t.strictSame([differences, vanished.map(String)], [['"a": version 2 and 1'], ['c', 'd']]);
   },
 );
