@@ -84,6 +84,9 @@ export const BACKUP_STALL_MS_MAX = 20_000;
 /** Maximum milliseconds between checks that the backup target still has the newest snapshot. */
 export const BACKUP_CHECK_MS_MAX = 5_000;
 
+/** The start of the backup error about a target with several latest timelines. Uploads continue. */
+export const RIVAL_TIMELINES_ERROR = 'an automatic restore would fail';
+
 /** What a restore at first start adds to the revision: more than the writes that can be lost. */
 export const FIRST_START_BUMP = 1_000_000_000;
 

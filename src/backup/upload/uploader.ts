@@ -20,6 +20,7 @@ import {
   type BackupConfig,
   BackupError,
   type BackupProgress,
+  RIVAL_TIMELINES_ERROR,
 } from '../../../include/backup.ts';
 import { assert } from '../../base/assert.ts';
 import { type Chain, readHeads } from '../catalog.ts';
@@ -222,7 +223,7 @@ class Uploader {
     const heads = await readHeads(target).catch(() => undefined);
     if (heads === undefined) return;
     const ids = rivalTimelines(heads).map(({ id }) => id);
-    const what = `an automatic restore would fail: ${target.url} holds backups of several clusters`;
+    const what = `${RIVAL_TIMELINES_ERROR}: ${target.url} holds backups of several clusters`;
     const own = this.#opened.writer.id;
     const remedy = 'give each cluster its own target, or move an unwanted timeline out of it';
     const error =

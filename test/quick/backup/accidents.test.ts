@@ -4,6 +4,7 @@ import t, { type Test } from 'tap';
 import type { BackupConfig } from '../../../include/backup.ts';
 import { chooseTimeline } from '../../../src/backup/restore/choose-timeline.ts';
 import { verifyTimeline } from '../../../src/backup/restore/verify.ts';
+import { timeoutReason } from '../../../src/commands/backups/backup/wait.ts';
 import { diagnose } from '../../../src/commands/maintenance/diagnose/advice.ts';
 import { describeTarget } from '../../../src/commands/maintenance/diagnose/read-archives.ts';
 import { ModelSite } from '../../support/backup/model-site.ts';
@@ -366,6 +367,8 @@ t.test(
       new RegExp(`automatic restore would fail.*${id}, ${trialId}`),
     );
     t.equal(await site.restore({}, id), hash, 'uploads continue');
+    t.match(timeoutReason(cluster.errors.timelines), /^raise --timeout/, 'so it explains no delay');
+    t.equal(timeoutReason('the target is full'), 'the target is full');
 
     for (const name of storage.names(trialId)) await site.reader.target.remove(name);
     await site.pass(35_000);

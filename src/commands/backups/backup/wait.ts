@@ -2,6 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ArgumentsCamelCase } from 'yargs';
+import { RIVAL_TIMELINES_ERROR } from '../../../../include/backup.ts';
 import type { OperatorClient } from '../../../../include/client.ts';
 import type { BackupView } from '../../../../include/dashboard.ts';
 import { Role } from '../../../../include/node.ts';
@@ -68,11 +69,17 @@ export async function untilBackedUp(
       throw new CommandError(ExitCode.Error, 'backups are off: set --backup-target on members');
     }
     if (clock.nowMs() >= deadlineMs) {
-      const reason = view?.error || 'raise --timeout, and see `kvorum status`';
+      const reason = timeoutReason(view?.error ?? '');
       throw new CommandError(ExitCode.Error, `the backup did not catch up in time: ${reason}`);
     }
     await sleep(POLL_MS);
   }
+}
+
+/** Explains a timeout by the leader's backup error, unless that error delays no upload. */
+export function timeoutReason(backupError: string): string {
+  const isCause = backupError !== '' && !backupError.startsWith(RIVAL_TIMELINES_ERROR);
+  return isCause ? backupError : 'raise --timeout, and see `kvorum status`';
 }
 
 /** Throws the reason why no member reports its metrics, unless waiting may help. */
