@@ -90,7 +90,8 @@ const VARIABLES = {
   ETCDCTL_COMMAND_TIMEOUT: '60s',
 };
 
-skipFileWithout('etcd', 'etcdctl', 'age-keygen', 'curl', 'openssl', 'ip', 'nsenter', 'setpriv');
+skipFileWithout('etcd', 'etcdctl', 'age-keygen', 'curl', 'openssl');
+skipFileWithout('ip', 'ss', 'nsenter', 'setpriv');
 const hasNamespaces = spawnSync('unshare', [...UNSHARE, 'true']).status === 0;
 skipFile(needsAll({ 'user and network namespaces (unshare)': hasNamespaces }));
 t.setTimeout(1_800_000);
