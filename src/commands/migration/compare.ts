@@ -10,6 +10,7 @@
 import { createHash } from 'node:crypto';
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import type { KeyValue } from '../../../include/kvstore.ts';
+import { assert } from '../../base/assert.ts';
 import { readMeta, readRoles, readUsers } from '../../etcd/database/database.ts';
 import { PairSorter } from '../../etcd/store/pair-sorter.ts';
 import { goQuote } from '../printers/go-quote.ts';
@@ -119,10 +120,13 @@ function* versionsOf(sorter: PairSorter): Generator<Versions> {
   let last: Versions | undefined;
   for (const { key, rest } of sorter.pairs()) {
     if (!last?.key.equals(key)) {
+      assert(last === undefined || last.key.compare(key) < 0, "a key's digests are adjacent");
       if (last !== undefined) yield last;
       last = { key: Buffer.from(key) };
     }
-    last[SIDES[rest[0]!]!] = Buffer.from(rest);
+    const side = SIDES[rest[0]!]!;
+    assert((last[side]?.compare(rest) ?? -1) < 0, "a key's latest change comes last");
+    last[side] = Buffer.from(rest);
   }
   if (last !== undefined) yield last;
 }

@@ -8,6 +8,7 @@ import {
   TXN_OPS_MAX,
 } from '../../../include/kvstore.ts';
 import { type CopyReply, ErrorCode, FrameType, supports } from '../../../include/rpc.ts';
+import { assert } from '../../base/assert.ts';
 import { hasCode } from '../../base/errors.ts';
 import type { CommandClient } from '../../client/command-client.ts';
 import { txnRequest } from '../../client/requests/transactions.ts';
@@ -38,7 +39,8 @@ export class CopyWriter implements Writer {
   readonly #client: CommandClient;
   readonly #epoch: number;
 
-  constructor(client: CommandClient, { revision, epoch }: CopyReply) {
+  constructor(client: CommandClient, { revision, epoch, phase }: CopyReply) {
+    assert(phase === CopyPhase.Following, 'only a read-only copy gets a writer', phase);
     this.revision = revision;
     this.#client = client;
     this.#epoch = epoch;
@@ -62,6 +64,7 @@ export class CopyWriter implements Writer {
       after = revision;
       sizeBytes += sizeOf(events);
     }
+    assert(sent.length > 0, 'each call sends a revision', numberOf(first), this.revision);
     await Promise.allSettled(sent);
     await Promise.all(sent);
   }

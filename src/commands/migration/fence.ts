@@ -6,7 +6,9 @@
  */
 
 import { GrpcCode } from '../../../include/gateway.ts';
+import { CopyPhase } from '../../../include/kvstore.ts';
 import type { CopyReply } from '../../../include/rpc.ts';
+import { assert } from '../../base/assert.ts';
 import { sendHttpRequest } from '../../base/http-client.ts';
 import { requestEach } from '../../base/request-each.ts';
 import { AuthService } from '../../etcd/schema/auth.ts';
@@ -25,13 +27,17 @@ const CORRUPT = AlarmType.values.indexOf('CORRUPT');
 export class Fence {
   readonly #channel: EtcdChannel;
   readonly #id: bigint;
+  /** The copy's phase when its epoch was claimed. */
+  readonly #phase: CopyPhase;
 
-  constructor(channel: EtcdChannel, { clusterId, epoch }: CopyReply) {
+  constructor(channel: EtcdChannel, { clusterId, epoch, phase }: CopyReply) {
     this.#channel = channel;
+    this.#phase = phase;
     this.#id = ((clusterId >> 32n) << 32n) | BigInt(epoch);
   }
 
   async raise(): Promise<void> {
+    assert(this.#phase === CopyPhase.Following, 'a fence precedes the promotion', this.#phase);
     await this.#alarm('ACTIVATE', this.#id);
   }
 
@@ -43,6 +49,7 @@ export class Fence {
 
   /** Lifts the fences of earlier epochs. Throws if another alarm remains. */
   async liftEarlier(): Promise<void> {
+    assert(this.#phase === CopyPhase.Following, 'at most one side accepts writes', this.#phase);
     for (const alarm of await this.#alarm('GET'))
       if (this.#isOwn(alarm)) await this.#alarm('DEACTIVATE', alarm.memberID);
     await this.list();

@@ -9,6 +9,7 @@ import { closeSync, openSync, unlinkSync, writeFileSync } from 'node:fs';
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import type { ByteSource } from '../../../include/etcd-files.ts';
 import { EventKind, type WatchEvent } from '../../../include/kvstore.ts';
+import { assert } from '../../base/assert.ts';
 import { BoltReader } from '../../etcd/bbolt/reader.ts';
 import { checkStorageVersion, readLeases, readMeta } from '../../etcd/database/database.ts';
 import { RevisionReader } from '../../etcd/database/revisions.ts';
@@ -27,6 +28,8 @@ export class Image {
   readonly compactRevision: number;
   readonly #descriptor: number;
   readonly #file: ByteSource;
+  /** Once it is closed, the descriptor's number may belong to the other side's image. */
+  #isClosed = false;
 
   private constructor(descriptor: number, sizeBytes: number) {
     this.#descriptor = descriptor;
@@ -64,6 +67,7 @@ export class Image {
 
   /** Returns a reader, which can read each bucket once. */
   open(): BoltReader {
+    assert(!this.#isClosed, 'an image is read only while it is open');
     return new BoltReader(this.#file);
   }
 
@@ -78,6 +82,8 @@ export class Image {
   }
 
   close(): void {
+    assert(!this.#isClosed, 'an image is closed once');
+    this.#isClosed = true;
     closeSync(this.#descriptor);
   }
 }

@@ -5,9 +5,14 @@
  *
  * New revisions come from a watch (feed.ts). Those that the watch has missed come from a snapshot,
  * because etcd loads all that a watch from an old revision needs into memory at once.
+ *
+ * Invariants: nothing is replayed before the destination has been compared with the source. A
+ * revision is replayed whole. Only a copy catches up over compacted revisions, always from a
+ * snapshot. Anything that a cluster or its other clients can cause is an error, never an assertion.
  */
 
 import { EventKind } from '../../../include/kvstore.ts';
+import { assert } from '../../base/assert.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 import type { CopyWriter } from './copy.ts';
 import { Feed } from './feed.ts';
@@ -51,6 +56,7 @@ export class Migration {
   #snapshotCount = 0;
   /** If not, the feed has the whole backlog, and may take as long as it needs. */
   #hasSnapshots = true;
+  #isCompared = false;
   #compactRevision = 1;
   #keyCount = 0;
 
@@ -172,8 +178,11 @@ export class Migration {
   /** Starts a new feed at the destination's revision, for a user who may take no snapshot. */
   async #useWatch({ checksBefore, checksAfter }: Plan): Promise<void> {
     const [task, source, destination] = [this.#task, this.#source, this.#destination];
-    if (checksBefore)
+    assert(this.#copy === undefined, 'a copy is always compared by snapshots');
+    if (checksBefore) {
       this.#writer.revision = (await verifyKeys(task, source, destination)).revision;
+      this.#isCompared = true;
+    }
     const { revision } = this.#writer;
     if (await task.retry('the source', () => source.isCompacted(revision)))
       throw cannotFollow(`the source has compacted revision ${revision}`);
@@ -191,6 +200,7 @@ export class Migration {
       this.#feed?.throwIfRejected();
       const isChecked = plan.checksBefore || image.compactRevision > this.#writer.revision;
       const vanished = isChecked ? await this.#compare(image, false) : [];
+      assert(copy !== undefined || vanished.length === 0, 'only a copy crosses a compaction');
       if (copy !== undefined) copy.compactedUpTo = image.compactRevision;
       const ttls = image.leases();
       for await (const revisions of missedRevisions(image, this.#writer.revision, vanished)) {
@@ -218,6 +228,7 @@ export class Migration {
       const scope = { coversLeases, isCopy };
       const { keyCount, vanished } = await compareImages(this.#task, source, destination, scope);
       this.#writer.revision = destination.revision;
+      this.#isCompared = true;
       this.#keyCount = keyCount;
       this.#leases.adopt(destination.leases());
       return vanished;
@@ -226,6 +237,8 @@ export class Migration {
 
   async #replay(revisions: readonly Revision[], ttls?: ReadonlyMap<bigint, number>): Promise<void> {
     const [task, writer] = [this.#task, this.#writer];
+    assert(this.#isCompared, 'the destination is compared before anything is replayed');
+    assert(revisions.every(isOneRevision), 'each group of events is exactly one revision');
     const left = revisions.filter((events) => numberOf(events) > writer.revision);
     for (let start = 0; start < left.length; start += WRITE_REVISIONS_MAX) {
       const batch = left.slice(start, start + WRITE_REVISIONS_MAX);
@@ -260,4 +273,9 @@ export class Migration {
     await copy.compact(readable);
     this.#compactRevision = readable;
   }
+}
+
+function isOneRevision(events: Revision): boolean {
+  const revision = numberOf(events);
+  return events.length > 0 && events.every(({ kv }) => kv.modRevision === revision);
 }

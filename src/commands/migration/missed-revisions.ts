@@ -4,9 +4,12 @@
  * Of its compacted revisions, the source keeps only each key's last put. The deletions are gone, so
  * the keys that have vanished are deleted in any of those revisions. No client can tell, because
  * the copy compacts them too.
+ *
+ * Invariant: each vanished key is deleted exactly once, in a compacted revision.
  */
 
 import { COPY_CHANGES_MAX, EventKind, type WatchEvent } from '../../../include/kvstore.ts';
+import { assert } from '../../base/assert.ts';
 import type { KeyHistory } from './compare.ts';
 import { numberOf, type Revision, sizeOf } from './side.ts';
 
@@ -51,6 +54,7 @@ async function* withDeletions(
   const deletions = (wanted: number): WatchEvent[] => {
     const end = next === source.compactRevision ? undefined : doneCount + wanted;
     const keys = vanished.slice(doneCount, end);
+    assert(keys.length === 0 || next <= source.compactRevision, 'readable history is kept', next);
     doneCount += keys.length;
     const pair = { ...DELETED, modRevision: next };
     return keys.map((key) => ({ kind: EventKind.Delete, kv: { ...pair, key }, prevKv: undefined }));
@@ -58,6 +62,7 @@ async function* withDeletions(
   /** Uses the revisions before `end` of which nothing is left. */
   function* fillBefore(end: number): Generator<Revision> {
     for (; next < end && doneCount < vanished.length; next += 1) {
+      assert(emptyCount > 0, 'each empty revision was counted', next);
       const share = Math.ceil((vanished.length - doneCount - spareCount) / emptyCount);
       emptyCount -= 1;
       yield deletions(Math.max(COPY_CHANGES_MAX, share));
@@ -71,6 +76,7 @@ async function* withDeletions(
     next += 1;
   }
   yield* fillBefore(source.compactRevision + 1);
+  assert(doneCount === vanished.length, 'no vanished key is left', doneCount, vanished.length);
 }
 
 async function* storedRevisions(source: KeyHistory, after: number): AsyncGenerator<Revision> {

@@ -7,6 +7,7 @@
  */
 
 import { EventKind, NO_RANGE_END, type WatchEvent } from '../../../include/kvstore.ts';
+import { assert } from '../../base/assert.ts';
 import { keyAfter } from '../../base/key-prefix.ts';
 import type { Side, Write } from './side.ts';
 
@@ -49,6 +50,7 @@ export async function replayOf(
   for (let start = 0; start < writes.length; start += groupLength) {
     groups.push({ kind: 'group', writes: writes.slice(start, start + groupLength) });
   }
+  assert(groups.length + groupLength <= operationsMax, 'nested writes fit', writes.length);
   return groups;
 }
 
@@ -80,6 +82,7 @@ async function* mergeDeletions(
 ): AsyncGenerator<Write> {
   const [first, last] = [run[0], run.at(-1)];
   if (first === undefined || last === undefined || run.length === 1) return yield* run.map(writeOf);
+  assert(first.kv.key.compare(last.kv.key) < 0, 'a run of deletions ascends');
   if (await isAll(first.kv.key, last.kv.key, run.length)) {
     return yield { kind: 'delete', key: first.kv.key, rangeEnd: keyAfter(last.kv.key) };
   }

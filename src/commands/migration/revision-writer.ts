@@ -9,6 +9,7 @@
 
 import { ERRORS, ErrorCode } from '../../../include/errors.ts';
 import { EventKind, TXN_OPS_MAX } from '../../../include/kvstore.ts';
+import { assert } from '../../base/assert.ts';
 import { messageOf } from '../../base/errors.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 import { replayOf, replayWritesMax } from './replay.ts';
@@ -64,6 +65,10 @@ export class RevisionWriter implements Writer {
     const left = revisions.filter((events) => numberOf(events) > this.revision);
     const count = countPipelined(left, this.#destination.writesInFlightMax, this.#operationsMax);
     const pipelined = left.slice(0, count);
+    assert(
+      count <= 1 || pipelined.every(({ length }) => length <= this.#operationsMax),
+      "a revision that depends on the destination's keys is written alone",
+    );
     const writes = await Promise.all(pipelined.map((events) => this.#writesOf(events)));
     this.#isStale = true;
     const results = await Promise.allSettled(
@@ -145,6 +150,7 @@ function guardsOf(events: Revision, before: Revision | undefined): readonly Guar
     guards.push({ key: first.kv.key, operator: '>', modRevision: 0 });
   }
   if (last !== undefined) {
+    assert(last.kind === EventKind.Put, 'a revision is pipelined only after a put');
     guards.push({ key: last.kv.key, operator: '=', modRevision: last.kv.modRevision });
   }
   return guards;

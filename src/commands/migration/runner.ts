@@ -97,7 +97,8 @@ export async function follow(
   const text = describe(migration.position);
   const sourceRevision = await task.retry('the source', source.revision);
   if (copy !== undefined || sourceRevision === migration.position.revision) return { text };
-  const what = `the source has advanced to revision ${sourceRevision}, by a write or an expired lease`;
+  const cause = 'a write or an expired lease';
+  const what = `the source has advanced to revision ${sourceRevision}, by ${cause}`;
   const other = isFromEtcd ? 'restore with --copy and use --cutover' : 'move a snapshot instead';
   return { text, problem: `${what}: stop all writers and run this command again, or ${other}` };
 }
