@@ -49,6 +49,16 @@ for (const [name, find] of checks) {
   });
 }
 
+t.test('the migration imports neither server nor backup code', async (t) => {
+  const files = tree.filter(({ path }) => path.startsWith('src/commands/migration/'));
+  const targets = files.flatMap((file) => importsOf(file)).map(({ target }) => target);
+  t.ok(targets.length > 0);
+  t.strictSame(
+    targets.filter((target) => /^src\/(server|backup|commands\/backups)\//.test(target)),
+    [],
+  );
+});
+
 /** A tree from pairs of path and text. */
 function sources(...files: readonly (readonly [string, string])[]): Source[] {
   return files.map(([path, text]) => createSource(path, text));
