@@ -1,10 +1,22 @@
 # Builds, tests and packages kvorum. Targets install their npm dependencies first.
 #
+# Start here:
 #   make                     compile to build/ and package the binary target/kvorum
 #   make run                 build the binary, and run a cluster (CONF=nodes.conf, DATA=data);
 #                            TLS=1 generates certificates and enables TLS
 #   make test                run the quick suite; T=test/quick/rpc selects tests, and UPDATE=1
 #                            regenerates the expected output of text scripts
+#   make lint                lint all code and type-check the source
+#
+# Develop:
+#   make fmt                 format all code
+#   make docs                regenerate the reference pages in docs/reference/ from the code
+#   make screenshots         regenerate the screenshots in the docs
+#   make lab                 build the Raft lab as a static site in LAB_DIR=target/lab
+#   make clean               remove the build output
+#   make help                print this list
+#
+# Test further:
 #   make test-all            run the quick suite, all slow suites and make test-extended
 #   make test-slow           run all slow suites; make test-NAME runs one of: integration,
 #                            cluster, exhaustive, mutations, system, etcd, kubernetes, browser,
@@ -13,6 +25,8 @@
 #   make test-node-26        run the quick suite on Node.js 26; make smoke-node-N smoke-tests the
 #                            npm package on Node.js 20, 22, 24 or 26
 #   make cover               run the tests and report coverage per file
+#
+# Inject faults:
 #   make sim                 run the simulator; SEEDS=1000 sets the number of seeds, SEED=123
 #                            replays one, MUTATIONS=1 lists the seeds that catch deliberate faults,
 #                            RECOVERY=1 combines losses of data, restores and forces
@@ -21,33 +35,32 @@
 #                            ZONES=1 checks leader priorities and the loss of a zone
 #   make chaos               inject faults into real nodes for MINUTES=5; SEED=n repeats a plan,
 #                            COMBINED=1 overlaps directory faults on five members
-#   make hostile             measure a client's throughput during a flood of hostile connections
-#   make soak                check that the client library's heap stays flat over 100,000 cycles
 #   make fuzz                fuzz every decoder; CASES=10000000 sets the number of cases
+#   make hostile             measure a client's throughput during a flood of hostile connections
+#
+# Measure:
 #   make bench               benchmark kvorum and the installed etcd, or ETCD=path,path;
 #                            BENCH=--help lists the options
 #   make sizing              soak a size of the sizing guide in cgroups; SIZING=--size=small
-#   make lab                 build the Raft lab as a static site in LAB_DIR=target/lab
-#   make docs                regenerate the reference pages in docs/reference/ from the code
-#   make screenshots         regenerate the screenshots in the docs
-#   make lint                lint all code and type-check the source
-#   make fmt                 format all code
+#   make soak                check that the client library's heap stays flat over 100,000 cycles
+#
+# Install and package:
 #   make install             install to $(DESTDIR)$(PREFIX) and $(DESTDIR)/etc/kvorum
-#   make client              pack the client library as target/kvorum-client-VERSION.tgz
+#   make uninstall           remove the installed files, except configuration, logs and data
 #   make deb                 build a Debian package in target/
+#   make client              pack the client library as target/kvorum-client-VERSION.tgz
+#   make tarballs            pack both npm packages in DIST_DIR
 #   make dist                build binaries, debs, SBOMs and checksums for Linux x64 and arm64 in
 #                            DIST_DIR=target/dist, and smoke-test arm64 under QEMU
 #   make image               build the OCI image for both architectures in IMAGE_DIR=target/image,
 #                            and kubeadm's etcd image in target/image-kubeadm;
 #                            with FAST=1, deb, dist and image omit compression, arm64's code
 #                            cache and the smoke test's cluster
-#   make release             build all files of a release in DIST_DIR; TAG=v1.2.3 checks the tag
-#   make release-notes       write the release's section of the changelog to DIST_DIR/NOTES.md
-#   make tarballs            pack both npm packages in DIST_DIR
+#
+# Release:
 #   make check-runtime       fail if the pinned Node.js is not the newest of its line
-#   make uninstall           remove the installed files, except configuration, logs and data
-#   make clean               remove the build output
-#   make help                print this list
+#   make release-notes       write the release's section of the changelog to DIST_DIR/NOTES.md
+#   make release             build all files of a release in DIST_DIR; TAG=v1.2.3 checks the tag
 
 PREFIX ?= /usr/local
 DESTDIR ?=
@@ -270,5 +283,6 @@ release: check-runtime release-notes dist image tarballs
 clean:
 	rm -rf build target .tap
 
+# Prints the comment at the top of this file, from its third line on.
 help:
-	@sed -n 's/^#   //p' Makefile
+	@sed -n '3,/^$$/s/^# \{0,1\}//p' Makefile

@@ -52,8 +52,15 @@ t.test('make uninstall removes everything except the configuration', async (t) =
   ]);
 });
 
-t.test('make help lists every target', async (t) => {
+t.test('make help lists every target, and those for a newcomer first', async (t) => {
   const help = execFileSync('make', ['-s', 'help'], { cwd: root, encoding: 'utf8' });
+  const [first = ''] = help.split('\n\n');
+  t.strictSame(first.match(/(?<=^ {2})make( \S+)?/gm), [
+    'make',
+    'make run',
+    'make test',
+    'make lint',
+  ]);
   const makefile = readFileSync(join(root, 'Makefile'), 'utf8');
   const lines = [...makefile.matchAll(/^\.PHONY: (.+)$/gm)];
   const targets = lines.flatMap(([, names = '']) => names.split(' '));
