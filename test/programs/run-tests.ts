@@ -1,6 +1,7 @@
 /**
- * Runs test files in parallel: `node test/programs/run-tests.ts [suite | path]...`. Prints one
- * line per file, then the skips and failures, and last `N passed, N failed, N skipped`.
+ * Runs test files in parallel: `node test/programs/run-tests.ts [suite | path]...`. Prints each
+ * failure when it happens, and one line per file. It ends with the skips, the full report of each
+ * failed file, and `N passed, N failed, N skipped`.
  *
  * The files are node-tap tests, and `tap FILE` runs them too. tap's own runner is not used here
  * because it installs module hooks in each test and in every process that a test starts, which
@@ -54,7 +55,8 @@ async function runAll(files: readonly string[]): Promise<FileResult[]> {
     const running = new Map<string, Promise<FileResult>>();
     const jobs = inStartOrder(files).map((path) => async (): Promise<void> => {
       const before = [...running].flatMap(([other, end]) => (areExclusive(path, other) ? end : []));
-      const ended = Promise.all(before).then(() => runFile(path, ROOT, environment));
+      const print = (text: string): void => console.log(`\n--- failure in ${path}\n${text}\n`);
+      const ended = Promise.all(before).then(() => runFile(path, ROOT, environment, print));
       running.set(path, ended);
       const result = await ended;
       running.delete(path);

@@ -65,6 +65,30 @@ export function readTap(tap: string): TapResults {
   return { passed, failed: tests.length - passed, skips, failures };
 }
 
+/**
+ * Returns a function that takes the lines of a running file, and reports each failed assertion as
+ * soon as its diagnostics are complete.
+ */
+export function watchFailures(onFailure: (text: string) => void): (line: string) => void {
+  /** The header of the latest subtest at each depth. */
+  const headers: string[] = [];
+  const point: string[] = [];
+  const report = (): void => {
+    for (const text of readTap([...headers, ...point.splice(0)].join('\n')).failures)
+      onFailure(text);
+  };
+  return (line) => {
+    if (point.length === 1 && line.trim() !== '---') report();
+    if (point.length > 0) {
+      point.push(line);
+      if (line === point[1]!.replace('---', '...')) report();
+      return;
+    }
+    if (/^ *not ok \d/.test(line)) point.push(line);
+    else if (/^ *# Subtest/.test(line)) headers[line.indexOf('#') / INDENT] = line;
+  };
+}
+
 /** Returns the names of the tests and the message, the location, and the other diagnostics. */
 function describeFailure(path: readonly string[], yaml: string, margin: number): string {
   const fields = yaml.replace(new RegExp(`^ {${margin}}`, 'gm'), '').split(/\n(?=\S)/);

@@ -4,9 +4,10 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { globSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import { CPU_TIME_FD } from './cpu-time.ts';
-import { readTap } from './read-tap.ts';
+import { readTap, watchFailures } from './read-tap.ts';
 import { nodeFlagsOf } from './suites.ts';
 
 const START_FILE = join(import.meta.dirname, 'start-file.ts');
@@ -51,11 +52,17 @@ function signalGroup({ pid }: ChildProcess, signal: NodeJS.Signals): void {
   }
 }
 
-/** Runs a file to its end. */
+/**
+ * Runs a file to its end.
+ *
+ * @param onFailure receives each failed assertion while the file runs. If the file fails in another
+ *   way, it receives the report when the file ends.
+ */
 export async function runFile(
   path: string,
   cwd: string,
   environment: NodeJS.ProcessEnv,
+  onFailure: (text: string) => void = () => {},
 ): Promise<FileResult> {
   const startedMs = performance.now();
   // tap would remove a test's directory before the teardown has stopped the servers that use it.
@@ -73,6 +80,12 @@ export async function runFile(
   running.add(child);
   const pipes = [1, 2, CPU_TIME_FD].map((fd) => child.stdio[fd] as Readable);
   const outputs = pipes.map(collect);
+  let isReported = false;
+  const onLine = watchFailures((text) => {
+    isReported = true;
+    onFailure(text);
+  });
+  createInterface(pipes[0]!).on('line', onLine);
   const timer = setTimeout(() => {
     signalGroup(child, 'SIGKILL');
     // A process that the test left behind may hold the pipes open.
@@ -91,6 +104,7 @@ export async function runFile(
   const ending = `ended with ${signal ?? `exit code ${code}`} after ${passed} passed tests`;
   const parts = failures.length > 0 ? [...failures, tail(stderr)] : [tail(stderr), tail(tap)];
   const report = failed === 0 ? '' : [...parts.filter((part) => part !== ''), ending].join('\n');
+  if (failed > 0 && !isReported) onFailure(report);
   const cpuSeconds = cpuTime === '' ? undefined : Number(cpuTime);
   return { path, passed, failed, skips, report, seconds, cpuSeconds };
 }

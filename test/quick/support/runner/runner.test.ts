@@ -1,6 +1,6 @@
 /** The test runner hides no failure and no skip, and the quick suite needs no external tool. */
 
-import { existsSync, globSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, globSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { runFile } from '../../../support/runner/run-file.ts';
@@ -72,10 +72,30 @@ const cases: readonly (readonly [name: string, code: string, ci: string, expecte
 for (const [name, code, CI, expected] of cases) {
   t.test(name, async (t) => {
     const directory = t.testdir({ 'sample.mjs': HEAD + code });
-    const result = await runFile(join(directory, 'sample.mjs'), ROOT, { ...process.env, CI });
+    const [path, printed] = [join(directory, 'sample.mjs'), [] as string[]];
+    const result = await runFile(path, ROOT, { ...process.env, CI }, (text) => printed.push(text));
     t.match(result, expected);
+    t.equal(printed.length > 0, result.failed > 0, 'only a failure is printed at once');
+    for (const text of printed) t.ok(result.report.includes(text), 'the report repeats it');
   });
 }
+
+t.test('each failure is reported while its file still runs', async (t) => {
+  const code = `import { existsSync } from 'node:fs';
+    ${NESTED}
+    t.test('later', async (t) => {
+      t.fail('second');
+      await until(() => existsSync(new URL('reported', import.meta.url)));
+    });
+    t.test('last', async (t) => t.pass());`;
+  const directory = t.testdir({ 'sample.mjs': HEAD + code });
+  const printed: string[] = [];
+  const result = await runFile(join(directory, 'sample.mjs'), ROOT, process.env, (text) => {
+    if (printed.push(text.split('\n')[0]!) === 2) writeFileSync(join(directory, 'reported'), '');
+  });
+  t.strictSame(printed, ['not ok: outer > inner > sum', 'not ok: later > second']);
+  t.match(result, { passed: 2, failed: 3 });
+});
 
 t.test("a file's CPU time includes its child processes", async (t) => {
   const code = `
