@@ -11,7 +11,7 @@ import { assert } from './assert.ts';
 
 /** An item that can be in one bag at a time. */
 export type BagItem = {
-  /** The item's index in its bag, or NOWHERE. Only the bag may modify it. */
+  /** The item's index in its bag, or NOT_IN_BAG. Only the bag may modify it. */
   place: number;
 };
 

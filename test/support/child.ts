@@ -45,7 +45,7 @@ export class Child {
   readonly #timeoutMs: number | undefined;
   #isClosed = false;
 
-  /** @param command the program, followed by its arguments */
+  /** Starts a program. The list has its path, followed by its arguments. */
   constructor([file = '', ...args]: readonly string[], options: ChildOptions = {}) {
     const { cwd, environment, inherited = process.env, input, isInteractive, logPath } = options;
     const stdin = isInteractive || input !== undefined ? 'pipe' : 'ignore';

@@ -3,7 +3,7 @@
  * may be in different threads, which is how a gateway talks to its node.
  *
  * Each direction is a ring buffer in shared memory. After writing, an end increments the other's
- * doorbell word (BELL). That wakes the reader's event loop once, however many writes came before,
+ * DOORBELL word. That wakes the reader's event loop once, however many writes came before,
  * and the reader takes all available bytes. An event-loop iteration thus costs one wake-up and one
  * copy in each direction, and no system call for the data.
  *

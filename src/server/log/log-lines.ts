@@ -2,7 +2,7 @@
  * Formats server events as human-readable lines: time, node and event. Each node has its own
  * colour, so several can share a terminal. An event has the same wording on every node and under
  * every command. The events that an operator follows (peer status, votes, leadership) fit in 80
- * columns. An event without an entry in SENTENCES is printed with its fields.
+ * columns. An event without an entry in EVENT_FORMATTERS is printed with its fields.
  */
 
 import type { LogFields, LogLevel } from '../../../include/log.ts';

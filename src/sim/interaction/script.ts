@@ -21,7 +21,7 @@ export type CommandResult = {
 /**
  * Runs a script.
  *
- * @param onRan called after each command, and before each delivery round within a command
+ * @param onResult called after each command, and before each delivery round within a command
  * @returns the script with the actual output of each command
  */
 export function runScript(

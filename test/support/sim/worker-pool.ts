@@ -10,7 +10,7 @@ const RESOURCE_LIMITS = { maxYoungGenerationSizeMb: 96 };
  * Runs all jobs and resolves when they are done.
  *
  * @param file the worker's entry point, which must reply to each job with one report
- * @param told called with each report, in order of arrival
+ * @param onReport called with each report, in order of arrival
  */
 export async function runJobs<Report>(
   file: URL,
