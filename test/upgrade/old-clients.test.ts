@@ -7,7 +7,7 @@ import t, { type Test } from 'tap';
 import { PROTOCOL_VERSION } from '../../include/rpc.ts';
 import { jsonCodec } from '../../src/client/values/codecs.ts';
 import { createCollection } from '../../src/client/values/collection.ts';
-import { CELLS } from '../support/client/values/update-table.ts';
+import { CELLS, type Outcome } from '../support/client/values/update-table.ts';
 import {
   createCluster,
   type ProcessCluster,
@@ -26,6 +26,9 @@ const HANDLES = ['Client', 'EmbeddedNode', 'Raft'];
  * which is only ever an argument.
  */
 const NO_RESULTS = ['Machine', 'Raft', 'RaftEvent', 'Ready', 'createRaft', 'ready'];
+
+/** The releases that have been unpacked. */
+const releases = new Map<ReleaseName, Unpacked>();
 
 t.setTimeout(600_000);
 
@@ -57,6 +60,9 @@ async function useLibrary(t: Test, { library }: Unpacked, follower: string): Pro
   await t.rejects(client.put('full/a', ''), { code, message: /"full\/"/ });
 }
 
+/** Today's outcome in each cell, by its position. It is the same for every release. */
+const outcomes = new Map<number, Outcome>();
+
 async function compareUpdates(
   t: Test,
   { directory }: Unpacked,
@@ -66,12 +72,13 @@ async function compareUpdates(
   const old = { ...(await load('codecs.ts')), ...(await load('collection.ts')) };
   const broken: string[] = [];
   let rightCount = 0;
-  for (const { name, run, isRefused } of CELLS) {
+  for (const [slot, { name, run, isRefused }] of CELLS.entries()) {
     if ((await run(old)) !== 'right') continue;
     rightCount += 1;
     // 0.4 matched items by resemblance, which happens to be right for some refused edits.
     const expected = isRefused && release === '0.4' ? 'refused' : 'right';
-    if ((await run({ createCollection, jsonCodec })) !== expected) broken.push(name);
+    if (!outcomes.has(slot)) outcomes.set(slot, await run({ createCollection, jsonCodec }));
+    if (outcomes.get(slot) !== expected) broken.push(name);
   }
   t.ok(rightCount > 0, `it is right in ${rightCount} of ${CELLS.length} cells`);
   t.strictSame(broken, []);
@@ -211,12 +218,13 @@ const EXTENDING = `
   }
 `;
 
-async function checkTypes(t: Test, { directory }: Unpacked): Promise<void> {
+/** Writes the code that must compile into a release's directory, and returns its files. */
+async function writeTypeChecks({ directory }: Unpacked): Promise<string[]> {
   // These internals of 0.3 use the types of a former dependency, and are no part of its API.
   for (const path of globSync(join(directory, 'src/backup/target/{s3,s3-session}.ts'))) {
     writeFileSync(path, `// @ts-nocheck\n${readFileSync(path, 'utf8')}`);
   }
-  const files = [join(ROOT, 'src/gateway/ui/files.d.ts')];
+  const files: string[] = [];
   for (const entry of ['kvorum', 'raft']) {
     files.push(join(directory, `check-${entry}.ts`));
     writeFileSync(files.at(-1)!, await compatibilityChecks(directory, `src/${entry}.ts`));
@@ -229,19 +237,30 @@ async function checkTypes(t: Test, { directory }: Unpacked): Promise<void> {
     files.push(join(directory, `mocking-${name}.ts`));
     writeFileSync(files.at(-1)!, `${imports}${code}`);
   }
-  const project = join(directory, 'tsconfig.json');
+  return files;
+}
+
+/** Compiles the code of all releases as one project, so that today's source is checked once. */
+async function checkTypes(t: Test): Promise<void> {
+  const files = [join(ROOT, 'src/gateway/ui/files.d.ts')];
+  for (const unpacked of releases.values()) files.push(...(await writeTypeChecks(unpacked)));
+  t.strictSame([...releases.keys()], RELEASE_NAMES, 'every release is checked');
+  const project = join(releases.get('0.1')!.directory, 'tsconfig.json');
   writeFileSync(
     project,
     JSON.stringify({ extends: join(ROOT, 'tsconfig.json'), include: [], files }),
   );
   const tsc = join(ROOT, 'node_modules/.bin/tsc');
-  const { status, stdout } = spawnSync(tsc, ['-p', project], { encoding: 'utf8' });
+  // Each further checker would resolve the shared types again, in memory of its own.
+  const args = ['-p', project, '--checkers', '1'];
+  const { status, stdout } = spawnSync(tsc, args, { encoding: 'utf8' });
   t.strictSame({ status, stdout }, { status: 0, stdout: '' });
 }
 
 for (const release of RELEASE_NAMES) {
   t.test(`programs of ${release} still work`, needsHistory(), async (t) => {
     const unpacked = await unpackRelease(release);
+    releases.set(release, unpacked);
     const cluster = await startCluster(t);
     await cluster.untilVersion([0, 1, 2], PROTOCOL_VERSION);
     const follower = cluster.endpoints[((await cluster.leader()).nodeId + 1) % 3]!;
@@ -251,7 +270,6 @@ for (const release of RELEASE_NAMES) {
     if (releasesSince('0.2').includes(release)) {
       await t.test('a copy says why it rejects a write', (t) => writeToCopy(t, unpacked, cluster));
     }
-    await t.test('code written for its types compiles', (t) => checkTypes(t, unpacked));
     if (releasesSince('0.3').includes(release)) {
       await t.test('updates that were right still are', (t) =>
         compareUpdates(t, unpacked, release),
@@ -259,3 +277,5 @@ for (const release of RELEASE_NAMES) {
     }
   });
 }
+
+t.test('code written for the types of each release compiles', needsHistory(), checkTypes);
