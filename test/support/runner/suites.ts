@@ -41,6 +41,7 @@ export const PARTS: Readonly<Record<string, readonly string[]>> = {
   gate: [
     'integration',
     'etcd',
+    'test/upgrade/old-clients.test.ts',
     'test/upgrade/previous-release.test.ts',
     'test/upgrade/released',
     'test/docs/released',
@@ -56,7 +57,7 @@ export const PARTS: Readonly<Record<string, readonly string[]>> = {
 /** The longest files of their suites. If one started late, the run would end with idle cores. */
 const LONGEST = [
   'test/{*/differential/**/*,packaging/install*,mutations/**/*,lifecycle/*}.test.ts',
-  'test/upgrade/previous-release.test.ts',
+  'test/upgrade/{old-clients,previous-release}.test.ts',
   'test/{integration/released/*,integration/sim/quick,quick/commands/run}.test.ts',
 ];
 
