@@ -5,6 +5,7 @@ import type { Cluster } from './cluster.ts';
 import type { Generator } from './generate.ts';
 import type { LoadJob, LoadResult } from './load.ts';
 import type { Options } from './options.ts';
+import type { System } from './system.ts';
 import type { SystemName } from './wires.ts';
 
 /** A variation of the default cluster: kvorum with etcd gateways, or a single node with one. */
@@ -22,6 +23,8 @@ export type Bench = {
    * @param extra a variation of the default cluster
    */
   readonly startCluster: (system: SystemName, extra?: Extra) => Promise<Cluster>;
+  /** Like `startCluster`, but for any system, and without starting a node. */
+  readonly createCluster: (system: System, nodeCount: number) => Promise<Cluster>;
   /** Reserves `count` unused key numbers and returns the first. */
   readonly takeKeys: (count: number) => number;
   /** Kills a cluster and removes its data. */

@@ -69,7 +69,7 @@ export class Cluster {
 
   /** Compacts and waits until the old revisions are physically removed. */
   async compact(slot: number, revision: number): Promise<void> {
-    await this.#runTool(this.system.compact(this.layout, slot, revision));
+    await this.runTool(this.system.compact(this.layout, slot, revision));
   }
 
   /** Starts one node, without waiting. */
@@ -121,7 +121,7 @@ export class Cluster {
   }
 
   /** Runs a tool to completion. */
-  async #runTool({ file, args, env }: Command): Promise<void> {
+  async runTool({ file, args, env }: Command): Promise<void> {
     this.#tool = new Child([file, ...args], { environment: env });
     const { code } = await this.#tool.closed;
     const complaint = this.#tool.errorOutput.slice(-LOG_SHOWN_BYTES);
@@ -129,10 +129,16 @@ export class Cluster {
     if (code !== 0) throw new Error(`${file} ${args.join(' ')} ended with ${code}: ${complaint}`);
   }
 
+  /** @throws Error if the node is not running */
+  checkAlive(slot: number): void {
+    if (this.#children[slot] !== undefined) return;
+    throw new Error(`${this.system.name} node ${slot} ended${this.#lastLogLines(slot)}`);
+  }
+
   async #until<T>(goal: string, probe: () => Promise<T | undefined>): Promise<T> {
     let lastError: unknown = '';
     const find = async () => {
-      this.#checkAlive();
+      for (const slot of this.ports.keys()) this.checkAlive(slot);
       const found = await probe().catch((error: unknown) => {
         lastError = error;
         return undefined;
@@ -141,13 +147,6 @@ export class Cluster {
     };
     const what = () => `${this.system.name} to ${goal} ${lastError}${this.#lastLogLines(0)}`;
     return (await until(find, { what, pause: () => sleep(POLL_MS), timeoutMs: PATIENCE_MS })).found;
-  }
-
-  #checkAlive(): void {
-    for (let slot = 0; slot < this.ports.length; slot += 1) {
-      if (this.#children[slot] !== undefined) continue;
-      throw new Error(`${this.system.name} node ${slot} ended${this.#lastLogLines(slot)}`);
-    }
   }
 
   #lastLogLines(slot: number): string {

@@ -11,10 +11,11 @@ import { Operation } from '../../support/wire/wire.ts';
 import { type Bench, progress, undisturbed } from './bench.ts';
 import { bulkFill } from './bulk-fill.ts';
 import type { Cluster } from './cluster.ts';
-import { command, confPath, dataPath } from './kvorum.ts';
+import { command, confPath } from './kvorum.ts';
 import { jobOf, perSecond } from './leader-load.ts';
 import { memoryOf } from './proc.ts';
 import { inTurn, median } from './rounds.ts';
+import { dataPath } from './system.ts';
 
 const SAMPLE_MS = 20;
 const MIB = 1024 * 1024;

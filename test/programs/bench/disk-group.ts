@@ -1,10 +1,11 @@
-/** Counts and limits the disk writes of one process, with a cgroup of version 1 or 2. */
+/** Counts a process's disk writes and limits its reads and writes, with cgroups v1 or v2. */
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { createCgroups, removeCgroup } from '../../support/kube-node/cgroups.ts';
 
 const LIMIT_V1 = 'blkio.throttle.write_iops_device';
+const READ_LIMIT_V1 = 'blkio.throttle.read_iops_device';
 
 /** Version 1 counts only on a device that has a limit. */
 const UNLIMITED_IOPS = 1_000_000;
@@ -15,23 +16,34 @@ export class DiskGroup {
   readonly #device: string;
   readonly #isVersion1: boolean;
 
-  /** @param directory is on the disk that the process writes to */
-  constructor(pid: number, directory: string) {
+  /**
+   * @param directory is on the disk that the process writes to
+   * @param paths the process's groups, if it has some: in version 2, it can be in only one
+   */
+  constructor(pid: number, directory: string, paths?: readonly string[]) {
     this.#device = diskOf(directory);
-    this.#paths = createCgroups(`kvorum-bench-${pid}`).map(({ path }) => path);
+    this.#paths = paths ?? createCgroups(`kvorum-bench-${pid}`).map(({ path }) => path);
     const having = (file) => this.#paths.find((path) => fs.existsSync(join(path, file)));
     this.#isVersion1 = having(LIMIT_V1) !== undefined;
     this.#path = having(LIMIT_V1) ?? having('io.max');
     if (this.#path === undefined) {
-      for (const path of this.#paths) fs.rmdirSync(path);
-      throw new Error('running-cost needs the io or blkio controller of cgroups');
+      if (paths === undefined) for (const path of this.#paths) fs.rmdirSync(path);
+      throw new Error('this part needs the io or blkio controller of cgroups');
     }
     this.limitWrites(UNLIMITED_IOPS);
     fs.writeFileSync(join(this.#path, 'cgroup.procs'), String(pid));
   }
 
   limitWrites(iops: number): void {
-    const [file, value] = this.#isVersion1 ? [LIMIT_V1, iops] : ['io.max', `wiops=${iops}`];
+    this.#limit(LIMIT_V1, 'wiops', iops);
+  }
+
+  limitReads(iops: number): void {
+    this.#limit(READ_LIMIT_V1, 'riops', iops);
+  }
+
+  #limit(fileV1: string, fieldV2: string, iops: number): void {
+    const [file, value] = this.#isVersion1 ? [fileV1, iops] : ['io.max', `${fieldV2}=${iops}`];
     fs.writeFileSync(join(this.#path, file), `${this.#device} ${value}`);
   }
 

@@ -9,6 +9,7 @@ import {
   COUNT_TIMEOUT_MS,
   type Command,
   compaction,
+  dataPath,
   type Layout,
   STATE_TIMEOUT_MS,
   type System,
@@ -42,23 +43,13 @@ export function findEtcds(files: readonly string[]): Installation[] {
 
 /** Returns the benchmark's adapter for an etcd release. */
 export function createEtcd({ name, file }: Installation): System {
-  const urlOf = (port: number | undefined): string => `http://127.0.0.1:${port}`;
   return {
     name,
     prepare: () => undefined,
     etcdPorts: ({ clientPorts }) => clientPorts,
 
     command: (layout, slot) => {
-      const [peer, client] = [urlOf(layout.peerPorts[slot]), urlOf(layout.clientPorts[slot])];
-      const members = layout.peerPorts.map((port, at) => `n${at}=${urlOf(port)}`).join(',');
-      const args = [
-        ...['--name', `n${slot}`, '--data-dir', dataDirectory(layout, slot)],
-        ...['--listen-peer-urls', peer, '--initial-advertise-peer-urls', peer],
-        ...['--listen-client-urls', client, '--advertise-client-urls', client],
-        ...['--initial-cluster', members, '--initial-cluster-state', 'new'],
-        ...['--quota-backend-bytes', String(QUOTA_BYTES)],
-        ...['--logger', 'zap', '--log-outputs', 'stderr'],
-      ];
+      const args = etcdFlags(layout, slot, 'new', QUOTA_BYTES);
       // Releases without the v2 API ignore the variable, but would reject the flag.
       return { file, args, env: { ETCD_ENABLE_V2: 'true' } };
     },
@@ -84,8 +75,28 @@ export function createEtcd({ name, file }: Installation): System {
   };
 }
 
-function dataDirectory(layout: Layout, slot: number): string {
-  return join(layout.directory, `n${slot}`);
+/** Returns the URL of a port on loopback. */
+export function urlOf(port: number | undefined): string {
+  return `http://127.0.0.1:${port}`;
+}
+
+/** Returns the flags of a node whose initial cluster has all the layout's peer ports. */
+export function etcdFlags(
+  layout: Layout,
+  slot: number,
+  state: 'new' | 'existing',
+  quotaBytes: number,
+): string[] {
+  const [peer, client] = [urlOf(layout.peerPorts[slot]), urlOf(layout.clientPorts[slot])];
+  const members = layout.peerPorts.map((port, at) => `n${at}=${urlOf(port)}`).join(',');
+  return [
+    ...['--name', `n${slot}`, '--data-dir', dataPath(layout, slot)],
+    ...['--listen-peer-urls', peer, '--initial-advertise-peer-urls', peer],
+    ...['--listen-client-urls', client, '--advertise-client-urls', client],
+    ...['--initial-cluster', members, '--initial-cluster-state', state],
+    ...['--quota-backend-bytes', String(quotaBytes)],
+    ...['--logger', 'zap', '--log-outputs', 'stderr'],
+  ];
 }
 
 /**
@@ -93,7 +104,12 @@ function dataDirectory(layout: Layout, slot: number): string {
  *
  * @param slot the node to connect to
  */
-function etcdctl(file: string, layout: Layout, slot: number, words: readonly string[]): Command {
+export function etcdctl(
+  file: string,
+  layout: Layout,
+  slot: number,
+  words: readonly string[],
+): Command {
   const beside = join(dirname(file), 'etcdctl');
   const endpoint = `127.0.0.1:${layout.clientPorts[slot]}`;
   const args = ['--endpoints', endpoint, ...words];

@@ -23,6 +23,7 @@ import {
   COUNT_TIMEOUT_MS,
   type Command,
   compaction,
+  dataPath,
   type Layout,
   STATE_TIMEOUT_MS,
   type System,
@@ -159,9 +160,4 @@ function ask<R extends Extract<Request, { type: Reply['type'] }>>(
       }
     });
   });
-}
-
-/** Returns the data directory of the node in a slot. */
-export function dataPath(layout: Layout, slot: number): string {
-  return join(layout.directory, `n${slot}`);
 }

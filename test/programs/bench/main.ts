@@ -18,6 +18,7 @@ import { measureFailover } from './failover.ts';
 import { Generator } from './generate.ts';
 import { measureGoClient } from './go-client.ts';
 import { createKvorum } from './kvorum.ts';
+import { measureLargeStore } from './large-store.ts';
 import { measureManyWatches } from './many-watches.ts';
 import { measureMigration } from './migration.ts';
 import { type Options, type Part, readOptions, USAGE } from './options.ts';
@@ -65,11 +66,14 @@ async function run(options: Options): Promise<void> {
       freshKey += count;
       return freshKey - count;
     },
-    startCluster: async (name, extra) => {
-      const system = createSystem(options, name, extra);
-      const nodeCount = extra === 'alone' ? 1 : 3;
+    createCluster: async (system, nodeCount) => {
       const cluster = await Cluster.create(system, directory, nodeCount);
       running.add(cluster);
+      return cluster;
+    },
+    startCluster: async (name, extra) => {
+      const system = createSystem(options, name, extra);
+      const cluster = await bench.createCluster(system, extra === 'alone' ? 1 : 3);
       cluster.startAll();
       await cluster.settled();
       return cluster;
@@ -120,6 +124,7 @@ async function measureAll(bench: Bench): Promise<void> {
   if (parts.has('backup-memory')) console.log(await measureBackupMemory(bench));
   if (parts.has('migration')) console.log(await measureMigration(bench));
   if (parts.has('running-cost')) console.log(await measureRunningCost(bench));
+  if (parts.has('large-store')) await measureLargeStore(bench);
 }
 
 async function measureLines(bench: Bench): Promise<void> {

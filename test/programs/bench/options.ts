@@ -22,6 +22,7 @@ export const PARTS = [
   'backup-memory',
   'migration',
   'running-cost',
+  'large-store',
 ] as const;
 /** One of PARTS. */
 export type Part = (typeof PARTS)[number];
@@ -35,9 +36,15 @@ const ASKED_PARTS: ReadonlySet<Part> = new Set([
   'defragment',
   'migration',
   'running-cost',
+  'large-store',
 ]);
 
 const DEFAULT_PARTS = PARTS.filter((part) => !ASKED_PARTS.has(part));
+
+/** The stores that the part `large-store` can measure. */
+const STORE_KINDS = ['new', 'updated', 'throttled'] as const;
+/** One of STORE_KINDS. */
+export type StoreKind = (typeof STORE_KINDS)[number];
 
 /** Text of `--help`. */
 export const USAGE = `usage: node test/programs/bench/main.ts [options]
@@ -49,13 +56,25 @@ export const USAGE = `usage: node test/programs/bench/main.ts [options]
   --system=NAME         System to measure: kvorum, etcd or both (default: both)
   --etcd=PATH,...       etcd executables to compare with, one column each (default: etcd on PATH)
   --keys=COUNT          Keys for backup-memory (default: 10000000),
-                        and for scattered (default: 3000000)
+                        for scattered (default: 3000000) and for large-store (default: 1500000)
+  --memory-mib=COUNT    Memory limit of large-store's member, with its page cache (default: 2048)
+  --stores=KIND,...     Stores for large-store (default: all): new; updated, whose keys were all
+                        updated and compacted; throttled, the same with 3,000 reads per second
   --binary=PATH         Measure this kvorum binary instead of running src/main.ts with node
   --baseline=PATH       Also measure this kvorum binary, interleaved, in its own column
   --dir=PATH            Where to create the data directories (default: ${tmpdir()})
   --windows=COUNT       Measured windows per row; an interval needs six (default: 6)
   --profile=DIR         Write CPU profiles of kvorum's nodes to DIR (ignored with --binary)
 `;
+
+/** The options of the part `large-store`. */
+export type LargeStoreOptions = {
+  readonly keyCount: number;
+  readonly memoryMib: number;
+  readonly stores: readonly StoreKind[];
+  /** How long the probe runs alone. */
+  readonly quietMs: number;
+};
 
 /** What to measure, and for how long. */
 export type Options = {
@@ -86,6 +105,7 @@ export type Options = {
   readonly scatteredKeyCount: number;
   /** Bytes in use in kvorum's store for the part `defragment`. */
   readonly defragmentBytes: number;
+  readonly largeStore: LargeStoreOptions;
 };
 
 /**
@@ -102,6 +122,8 @@ export function readOptions(args: string[]): Options | undefined {
       quick: { type: 'boolean', default: false },
       only: { type: 'string', default: DEFAULT_PARTS.join(',') },
       keys: { type: 'string' },
+      'memory-mib': { type: 'string' },
+      stores: { type: 'string', default: STORE_KINDS.join(',') },
       system: { type: 'string', default: 'both' },
       etcd: { type: 'string', default: 'etcd' },
       binary: { type: 'string' },
@@ -116,7 +138,7 @@ export function readOptions(args: string[]): Options | undefined {
   const asked = readSystems(values.system);
   const etcds = asked.includes('etcd') ? findEtcds(values.etcd.split(',')) : [];
   return {
-    parts: new Set(values.only.split(',').map(readPart)),
+    parts: new Set(readChoices('only', values.only, PARTS)),
     systems: [
       ...asked.filter((name) => name !== 'etcd'),
       ...(values.baseline === undefined ? [] : ['baseline' as const]),
@@ -141,13 +163,21 @@ export function readOptions(args: string[]): Options | undefined {
     defragmentBytes: quick ? 100e6 : 2e9,
     scatteredKeyCount: readCount('keys', values.keys ?? (quick ? '300000' : '3000000')),
     largeKeyCount: readCount('keys', values.keys ?? (quick ? '1000000' : '10000000')),
+    largeStore: {
+      keyCount: readCount('keys', values.keys ?? (quick ? '20000' : '1500000')),
+      memoryMib: readCount('memory-mib', values['memory-mib'] ?? (quick ? '512' : '2048')),
+      stores: readChoices('stores', values.stores, STORE_KINDS),
+      quietMs: quick ? 2_000 : 15_000,
+    },
   };
 }
 
-function readPart(name: string): Part {
-  const part = PARTS.find((each) => each === name);
-  if (part === undefined) throw new Error(`--only=${name}: one of ${PARTS.join(', ')} is expected`);
-  return part;
+function readChoices<T extends string>(option: string, list: string, choices: readonly T[]): T[] {
+  return list.split(',').map((name) => {
+    const choice = choices.find((each) => each === name);
+    if (choice !== undefined) return choice;
+    throw new Error(`--${option}=${name}: one of ${choices.join(', ')} is expected`);
+  });
 }
 
 function readSystems(name: string): readonly SystemName[] {
@@ -156,7 +186,8 @@ function readSystems(name: string): readonly SystemName[] {
   throw new Error(`--system=${name}: kvorum, etcd or both is expected`);
 }
 
-function readCount(option: string, text: string): number {
+/** @throws Error unless the option's value is a positive integer */
+export function readCount(option: string, text: string): number {
   const count = Number(text);
   if (!Number.isInteger(count) || count < 1)
     throw new Error(`--${option}=${text}: a count is expected`);

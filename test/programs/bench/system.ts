@@ -1,5 +1,6 @@
 /** The interface through which the benchmark starts and polls a system. */
 
+import { join } from 'node:path';
 import type { SystemName } from './wires.ts';
 
 /** The directory and ports of a cluster's nodes. */
@@ -48,6 +49,11 @@ export const STATE_TIMEOUT_MS = 2_000;
 
 /** Timeout for counting all keys, which may mean reading tens of millions from disk. */
 export const COUNT_TIMEOUT_MS = 600_000;
+
+/** Returns the data directory of the node in a slot. */
+export function dataPath(layout: Layout, slot: number): string {
+  return join(layout.directory, `n${slot}`);
+}
 
 /** Returns the arguments for a compaction, which are the same for etcdctl and kvorum. */
 export function compaction(revision: number): string[] {
