@@ -9,7 +9,7 @@
  * that makes no sense only ends the fetch. Reads and the scrub find corruption.
  */
 
-import { read } from 'node:fs';
+import { readv } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import type { ScanBounds } from '../../../include/kvstore.ts';
@@ -30,7 +30,7 @@ import {
 const READ_BYTES_MAX = 512 * 1024;
 
 /** Unwanted bytes between two pages that cost less than another read. */
-const GAP_BYTES_MAX = 32 * 1024;
+const GAP_BYTES_MAX = 64 * 1024;
 
 /** The most that is fetched of one value, because its length may be garbage. */
 const VALUE_BYTES_MAX = 16 * 1024 * 1024;
@@ -44,7 +44,7 @@ type Extent = { readonly first: number; count: number };
 /** Receives the pages that are only wanted in the page cache. Its contents are never used. */
 const sink: Spare<Buffer> = new Spare(() => Buffer.allocUnsafeSlow(READ_BYTES_MAX));
 
-const readAt = promisify(read);
+const readInto = promisify(readv);
 
 /**
  * Fetches about `bytesMax` of a tree's records within bounds. Never rejects.
@@ -75,7 +75,9 @@ class Fetch {
   readonly #file: number;
   readonly #pageBytes: number;
   readonly #leaves: Buffer;
+  /** The overflow pages to fetch, and the reads of the last leaves, which may cover some. */
   readonly #values: Extent[] = [];
+  #lastReads: readonly Extent[] = [];
   #bytesLeft: number;
 
   constructor(file: number, pageBytes: number, bytesMax: number) {
@@ -87,8 +89,7 @@ class Fetch {
 
   async run(tree: TreeRecord, bounds: ScanBounds): Promise<Buffer | undefined> {
     const end = await this.#descend([tree.root], tree.depth, bounds);
-    const reads = merge(this.#values, this.#pageBytes);
-    await settle(reads.map(({ first, count }) => this.#read(first, count, sink.value)));
+    await this.#read(this.#values, new Map());
     return end;
   }
 
@@ -102,7 +103,11 @@ class Fetch {
     for (let start = 0; start < numbers.length; start += stride) {
       const batch = numbers.slice(start, start + stride);
       const pages = batch.map((_, slot) => this.#pageAt(slot));
-      await settle(batch.map((number, slot) => this.#read(number, 1, pages[slot]!)));
+      const targets = new Map(batch.map((number, slot) => [number, pages[slot]!]));
+      await this.#read(
+        batch.map((first) => ({ first, count: 1 })),
+        targets,
+      );
       for (const [slot, page] of pages.entries()) {
         if (page.readUIntLE(0, 6) !== batch[slot]) throw new CorruptPageError('not that page');
         const end =
@@ -127,8 +132,11 @@ class Fetch {
       const valueBytes = Math.min(leaf.readUInt32LE(node), VALUE_BYTES_MAX);
       this.#bytesLeft -= keyEnd - node + valueBytes;
       if (leaf.readUInt16LE(node + 4) !== OVERFLOW_NODE) continue;
-      const pageCount = Math.ceil((PAGE_HEADER_BYTES + valueBytes) / this.#pageBytes);
-      this.#values.push({ first: leaf.readUIntLE(keyEnd, 6), count: pageCount });
+      const value = {
+        first: leaf.readUIntLE(keyEnd, 6),
+        count: Math.ceil((PAGE_HEADER_BYTES + valueBytes) / this.#pageBytes),
+      };
+      if (!this.#lastReads.some((read) => covers(read, value))) this.#values.push(value);
     }
     return undefined;
   }
@@ -137,19 +145,36 @@ class Fetch {
     return this.#leaves.subarray(slot * this.#pageBytes, (slot + 1) * this.#pageBytes);
   }
 
-  #read(first: number, count: number, target: Buffer): Promise<void> {
-    const pageBytes = this.#pageBytes;
-    return onIoThread(
-      () => readAt(this.#file, target, 0, count * pageBytes, first * pageBytes),
-      true,
-    );
+  /** Reads extents, and the small gaps between them. Only the pages of `targets` are kept. */
+  async #read(extents: Extent[], targets: ReadonlyMap<number, Buffer>): Promise<void> {
+    this.#lastReads = merge(extents, this.#pageBytes);
+    const reads = this.#lastReads.map((extent) => {
+      const buffers = this.#buffersOf(extent, targets);
+      return onIoThread(() => readInto(this.#file, buffers, extent.first * this.#pageBytes), true);
+    });
+    // Wait for all, even if one fails: the file must stay open for them.
+    await Promise.allSettled(reads);
+    await Promise.all(reads);
+  }
+
+  /** Returns the buffers that receive an extent: its targets, and the sink for the other pages. */
+  #buffersOf({ first, count }: Extent, targets: ReadonlyMap<number, Buffer>): Buffer[] {
+    const buffers: Buffer[] = [];
+    let skippedBytes = 0;
+    for (let page = first; page < first + count; page += 1) {
+      const target = targets.get(page);
+      if (target === undefined) skippedBytes += this.#pageBytes;
+      else {
+        buffers.push(sink.value.subarray(0, skippedBytes), target);
+        skippedBytes = 0;
+      }
+    }
+    return [...buffers, sink.value.subarray(0, skippedBytes)];
   }
 }
 
-/** Waits for all reads, even if one fails: the file must stay open for them. */
-async function settle(reads: readonly Promise<void>[]): Promise<void> {
-  await Promise.allSettled(reads);
-  await Promise.all(reads);
+function covers(outer: Extent, inner: Extent): boolean {
+  return outer.first <= inner.first && inner.first + inner.count <= outer.first + outer.count;
 }
 
 /** Returns reads of at most READ_BYTES_MAX that cover the extents, in the order of the file. */

@@ -1,7 +1,7 @@
 /**
  * Keeps the pages ahead of an ascending pass over a table in memory, so that the pass does not
- * block the event loop on the disk. Hashes, snapshots, defragmentation, compaction and the scrub
- * all use it. It changes no result, and a pass may also go on without waiting for it.
+ * block the event loop on the disk. Hashes, snapshots, defragmentation, compaction, the scrub and
+ * counts all use it. It changes no result, and a pass may also go on without waiting for it.
  *
  *   position --- window --- window --- (window being fetched)
  *
@@ -21,7 +21,7 @@ const WINDOWS_MIN = 2;
 const WINDOWS_MAX = 6;
 
 /** What a pass reads from. */
-export type AheadSource = Pick<ByteMap, 'readAhead' | 'isReadingFromDisk'>;
+type AheadSource = Pick<ByteMap, 'readAhead' | 'isReadingFromDisk'>;
 
 /** The windows of one table. */
 type Track = {
@@ -43,17 +43,12 @@ export class ReadAhead {
     this.#source = source;
   }
 
-  /** Whether the pass has begun to fetch ahead. */
-  get isActive(): boolean {
-    return this.#track !== undefined;
-  }
-
   /**
    * Call it before each step. Returns a promise if the step should wait for it. That never rejects.
    * @param rest what is left of the table. Only its `from` may change, and only upwards
    */
   before(table: Table, rest: ScanBounds): Promise<void> | undefined {
-    if (!this.isActive && !this.#source.isReadingFromDisk()) return undefined;
+    if (this.#track === undefined && !this.#source.isReadingFromDisk()) return undefined;
     if (this.#track?.table !== table)
       this.#track = { table, ends: [], isComplete: false, fetching: undefined };
     const track = this.#track;

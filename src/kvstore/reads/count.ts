@@ -16,12 +16,13 @@
 import { type ScanBounds, Table } from '../../../include/kvstore.ts';
 import { countBefore } from '../../base/bisect.ts';
 import { isEmptyRange } from '../map/pair-cursor.ts';
+import { ReadAhead } from '../map/read-ahead.ts';
 import { encodeRevisionKey } from '../records/key.ts';
 import { storedKey } from '../records/revision.ts';
 import type { StoreState } from '../state/store-state.ts';
 import { asOf } from './candidate.ts';
 import { countLive } from './live-keys.ts';
-import { type StepBudget, type Steps, spendBytes, yieldIfSpent } from './steps.ts';
+import { type StepBudget, type Steps, spendBytes, yieldIfSpent, yieldInPass } from './steps.ts';
 import { walkKeys } from './visit-keys.ts';
 
 /** Counting this many keys takes as long as visiting one. */
@@ -121,6 +122,7 @@ function* countParts(
   let count = 0;
   for (const { from: start, to } of ranges) {
     let from: Buffer | undefined = start;
+    let ahead: ReadAhead | undefined;
     while (from !== undefined) {
       const state = budget.state();
       if (hasChangedMuch(state, revision)) return undefined;
@@ -130,9 +132,12 @@ function* countParts(
       parts.push({ from, to: part.rest ?? to, revision: state.revision });
       from = part.rest;
       budget.visitsLeft -= 1 + part.count / COUNTS_PER_VISIT;
-      if (from !== undefined) budget.visitsLeft = 0;
-      yield* yieldIfSpent(budget);
+      if (from === undefined) break;
+      budget.visitsLeft = 0;
+      ahead ??= new ReadAhead(state.map);
+      yield* yieldInPass(budget, ahead, Table.Keys, { from, to, reverse: false });
     }
+    yield* yieldIfSpent(budget);
   }
   if (parts.length === 0) return 0;
   const change = yield* countChanges(budget, revision, parts);

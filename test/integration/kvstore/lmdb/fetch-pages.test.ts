@@ -9,11 +9,12 @@ import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 
 const reads: { start: number; end: number }[] = [];
 const inFlight = { now: 0, most: 0 };
-const { read } = fs;
-fs.read = (file, target, offset, length, position, callback) => {
+const { readv } = fs;
+fs.readv = (file, targets, position, callback) => {
+  const length = targets.reduce((sum, target) => sum + target.length, 0);
   reads.push({ start: position, end: position + length });
   inFlight.most = Math.max(inFlight.most, ++inFlight.now);
-  read(file, target, offset, length, position, (error) => {
+  readv(file, targets, position, (error) => {
     inFlight.now -= 1;
     callback(error);
   });
@@ -58,7 +59,7 @@ const inOrder = Array.from({ length: COUNT }, (_, slot) => slot);
 t.test('values that were written in order are fetched in few reads, three at a time', async (t) => {
   const { slots, readBytes, fileBytes } = await fetchAll(await fill(t, inOrder), Buffer.alloc(0));
   t.equal(slots.size, COUNT);
-  t.ok(reads.filter(({ start, end }) => end - start > 4_096).length < COUNT / 40);
+  t.ok(reads.length < COUNT / 20, `${reads.length} reads, with those of the leaves`);
   t.ok(readBytes < 1.5 * fileBytes);
   t.equal(inFlight.most, 3);
 });
