@@ -3,7 +3,7 @@
  * does not delay other requests.
  *
  * Reading pauses until the promise from `consume` settles, which applies backpressure to
- * the node. It also pings the node, and fails after PEER_SILENCE_MAX_MS of silence.
+ * the node. It also pings the node, and fails after SNAPSHOT_SILENCE_MAX_MS of silence.
  */
 
 import { crc32 } from 'node:zlib';
@@ -30,15 +30,13 @@ import { writeRequest } from '../../rpc/codecs/request.ts';
 import { decodeSnapshotSizes } from '../../rpc/codecs/snapshot.ts';
 import type { Connection } from '../../rpc/connections/connection.ts';
 import { dial, type OpenStream } from '../../rpc/connections/dial.ts';
-import { CONNECTION_TICK_MS, clientSideLimits } from '../../rpc/connections/limits.ts';
+import { CONNECTION_TICK_MS, DOWNLOAD_LIMITS } from '../../rpc/connections/limits.ts';
 import { FlushQueue } from '../../rpc/frames/flush-queue.ts';
 import { beginLogin, type Credentials, endLogin, LOGIN_ID } from '../routing/credentials.ts';
 import type { Endpoint } from '../routing/endpoint.ts';
 import type { HistoryGuard } from '../routing/history-guard.ts';
 import { supportsFrame } from '../routing/protocol-compatibility.ts';
 import { SnapshotFileWriter } from './snapshot-file.ts';
-
-const LIMITS = clientSideLimits();
 
 /** The ids of the two requests on the connection. */
 const STATUS_ID = 1;
@@ -136,7 +134,7 @@ class Download {
         clock,
         flushQueue,
         openStream,
-        limits: LIMITS,
+        limits: DOWNLOAD_LIMITS,
         timeoutMs: dialTimeoutMs,
       },
       {

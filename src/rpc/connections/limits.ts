@@ -138,6 +138,12 @@ export const NODE_LIMITS: ConnectionLimits = {
   silenceTicksMax: NEVER,
 };
 
+/** A client's limits on a node that sends it a backup, which a stall should not undo. */
+export const DOWNLOAD_LIMITS: ConnectionLimits = {
+  ...NODE_LIMITS,
+  silenceTicksMax: SNAPSHOT_TICKS_MAX,
+};
+
 /**
  * Returns a client's limits on a node that must show regularly that it is alive.
  *
