@@ -171,13 +171,19 @@ export class LogTrim {
 
   /** Returns the last index that the WAL should drop for any reason, if memory has dropped it. */
   #walExcessIndex(): LogIndex {
-    const { raft, wal, space, logKept } = this.#options;
-    // A follower that receives a snapshot needs all later entries, however many there are. Without
-    // them it would need another snapshot, and under load might never catch up.
-    const overCountIndex = Math.min(wal.lastIndex - logKept.entriesMax, lowestRetainedIndex(raft));
-    // The limit in bytes holds even then, so that a slow follower cannot fill the leader's disk.
-    const overSizeIndex = wal.startWithin(Math.min(this.#walBytesMax, space.logBytesMax));
-    return Math.max(overCountIndex, overSizeIndex, this.#barrierIndex, this.#givenUpIndex);
+    const { raft, wal, store, space, logKept } = this.#options;
+    const startWithin = (bytesMax: number): LogIndex =>
+      wal.startWithin(Math.min(bytesMax, space.logBytesMax));
+    let index = Math.max(wal.lastIndex - logKept.entriesMax, startWithin(this.#walBytesMax));
+    // A follower that receives a snapshot needs all later entries. Without them it would need
+    // another snapshot, and under load might never catch up. They may take as much space as the
+    // store, and no more, so that a slow follower cannot fill the leader's disk.
+    const retainedIndex = lowestRetainedIndex(raft);
+    if (retainedIndex < index) {
+      const bytesMax = Math.max(this.#walBytesMax, store.size().dbSizeInUseBytes);
+      index = Math.max(retainedIndex, startWithin(bytesMax));
+    }
+    return Math.max(index, this.#barrierIndex, this.#givenUpIndex);
   }
 
   /** During a downgrade, drops the entries that the older release may be unable to read. */

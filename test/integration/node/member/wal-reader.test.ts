@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { NO_LOG } from '../../../../include/log.ts';
 import { LOG_RETENTION } from '../../../../include/node.ts';
+import { memoryBudget } from '../../../../src/base/memory.ts';
 import { GrowingCluster } from '../../../support/node/growing-cluster.ts';
 import { until } from '../../../support/wait.ts';
 
@@ -85,3 +86,34 @@ for (const retention of [{ entriesMax: 50 }, { walBytesMax: 2_000_000 }]) {
     },
   );
 }
+
+t.test('the WAL outgrows its limit for the writes that arrive during a snapshot', async (t) => {
+  const { cluster, client, member, events } = await leaveBehind(t, {
+    walBytesMax: 500_000,
+    bytesMax: 100_000,
+  });
+  const { snapshots } = member.background;
+  const opened = Promise.withResolvers();
+  const resumed = Promise.withResolvers();
+  const open = snapshots.open.bind(snapshots);
+  snapshots.open = async (limits) => {
+    const view = await open(limits);
+    opened.resolve(view.applied.index);
+    await resumed.promise;
+    return view;
+  };
+  const { store } = (await cluster.startNode(2)).member;
+  const index = await opened.promise;
+  // More than the leader keeps in memory for a member that catches up, and less than its store.
+  const value = 'v'.repeat(1_000_000);
+  const count = Math.ceil(memoryBudget(member.options.limits).logKeptBytesMax / value.length) + 3;
+  for (let slot = 0; slot < count; slot += 1) {
+    await client.put(`large${slot}`, value);
+    await member.store.flush();
+  }
+  await until(() => member.raft.log.startIndex > index + 1);
+  resumed.resolve();
+  await until(() => store.keyCount() === 202 + count);
+  t.equal(events.filter((event) => event === 'sending a snapshot').length, 1);
+  await until(() => member.options.wal.baseIndex > index + count - 3);
+});
