@@ -88,6 +88,8 @@ export type ScrubStep = {
 export type DefragmentControl = {
   /** Called before each step of at most about 64 KiB. The step waits for a returned promise. */
   readonly pause: () => Promise<void> | undefined;
+  /** Called after each such step. */
+  readonly onProgress?: (progress: PassProgress) => void;
   /** Cancels the defragmentation, unless the new file is already being put in place. */
   readonly signal: AbortSignal;
 };
@@ -155,6 +157,8 @@ export type ByteMap = {
   /** Flushes, then opens a point-in-time view. Close it promptly: it pins disk space. */
   readonly snapshot: () => Promise<ByteMapSnapshot>;
   readonly size: () => StoreSize;
+  /** Returns the size of each table, as of the last flush. */
+  readonly tableSizes: () => readonly TableSize[];
   /** Returns the milliseconds that the last flush spent writing and syncing its pages. */
   readonly lastCommitMs: () => number;
   /**
@@ -223,6 +227,9 @@ export type StoreLocation = {
 
 /** The size of a table. `sizeBytes` is at least the total size of its keys and values. */
 export type TableSize = { readonly pairCount: number; readonly sizeBytes: number };
+
+/** How far a pass over the store has got, in bytes of the store. Both are estimates. */
+export type PassProgress = { readonly doneBytes: number; readonly totalBytes: number };
 
 /** A point-in-time view of a ByteMap. */
 export type ByteMapSnapshot = {

@@ -65,6 +65,8 @@ const FEATURES = {
   'filter-checksum': 12,
   /** A node sends a snapshot twice on request, so that the client can measure it first. */
   'snapshot-preview': 12,
+  /** A snapshot for a peer begins with the sizes of its tables. */
+  'peer-snapshot-sizes': 12,
   /** A Replay may have more than COPY_CHANGES_MAX changes. */
   'large-replays': 12,
 };

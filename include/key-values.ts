@@ -3,6 +3,7 @@
  * include/kvstore.ts.
  */
 
+import type { PassProgress } from './byte-map.ts';
 import type { ErrorCode } from './error-codes.ts';
 
 /**
@@ -299,4 +300,6 @@ export type LongRead<T> = {
   readonly fetching?: () => Promise<void> | undefined;
   /** Returns the approximate memory of the partial result. */
   readonly heldBytes: () => number;
+  /** Returns the progress of a hash that has begun to read. */
+  readonly progress?: () => PassProgress | undefined;
 };

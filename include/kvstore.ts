@@ -10,6 +10,7 @@ import type { Alarm, AlarmRequest, AlarmResult } from './alarms.ts';
 import type { Auth, AuthResult, KeySpan } from './auth.ts';
 import type {
   DefragmentControl,
+  PassProgress,
   ScrubPosition,
   ScrubStep,
   StoreSize,
@@ -177,6 +178,8 @@ export type SnapshotReader = {
    * the buffer, and may supply one of that size. Takes about 1 ms.
    */
   readonly next: (buffer?: Buffer) => Buffer | undefined;
+  /** Returns how much `next` has read. */
+  readonly progress: () => PassProgress;
   /** Makes `next` start again at the first chunk. */
   readonly rewind: () => void;
   /** Releases the snapshot, whether or not it was read to the end. */
@@ -213,6 +216,8 @@ export type SnapshotWriter = {
    * be written. Rejects if the data is corrupt.
    */
   readonly write: (chunk: Buffer) => Promise<void>;
+  /** Returns how much has been written of a snapshot whose tables have these sizes. */
+  readonly progress: (sizes: readonly TableSize[]) => PassProgress;
   /**
    * Verifies that the snapshot is complete, makes it durable and returns its log position.
    * Store.installSnapshot then swaps it in.
@@ -424,6 +429,8 @@ export type Store = {
   readonly compactStep: () => boolean;
   /** Returns the number of revisions that compaction has removed since the store was opened. */
   readonly compactedCount: () => number;
+  /** Returns the bytes of the revisions that compaction has visited. Only differences count. */
+  readonly sweptBytes: () => number;
   /**
    * Returns the revision of the last compaction that is physically complete. It equals
    * compactRevision() when no compaction is in progress.

@@ -98,3 +98,17 @@ export const ACTIVITY_METRICS = {
   syncs: 'etcd_disk_wal_fsync_duration_seconds',
   loopDelays: 'kvorum_event_loop_delay_seconds',
 } as const;
+
+/** The kinds of long task whose progress a member reports. */
+export type TaskKind =
+  | 'backup'
+  | 'compaction'
+  | 'defragmentation'
+  | 'hash'
+  | 'hash-check'
+  | 'snapshot-receive'
+  | 'snapshot-send';
+
+/** The metrics with the bytes that each kind of task has done, and has to do in all. */
+export const TASK_DONE_METRIC = 'kvorum_task_done_bytes';
+export const TASK_TOTAL_METRIC = 'kvorum_task_size_bytes';

@@ -126,6 +126,7 @@ export async function openStore(location: StoreLocation, limits = STORE_LIMITS):
     readAhead: () => store.readAhead(),
     compactStep: () => store.compactStep(),
     compactedCount: () => store.compactedCount,
+    sweptBytes: () => store.state.sweptBytes,
     compactedPhysically: () => sweptRevision(store.state),
     isSweepHeld: () => isSweepHeld(store.state),
     expireHolds: (nowMs, quotaBytes) => expireHolds(store.state, nowMs, quotaBytes),
@@ -312,6 +313,7 @@ class OpenStore {
       sizes: view.sizes,
       readAhead: () => stream.readAhead(ahead),
       next: (buffer) => stream.next(buffer),
+      progress: () => stream.progress(),
       rewind: () => stream.rewind(),
       close: () => {
         stream.close();
@@ -338,6 +340,7 @@ class OpenStore {
     const stream = new SnapshotImport(fill);
     return {
       write: (chunk) => stream.write(chunk),
+      progress: (sizes) => stream.progress(sizes),
       finish: async () => {
         const { state } = await stream.finish();
         assert(this.#incoming === fill, 'one snapshot is received at a time');

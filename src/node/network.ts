@@ -74,7 +74,7 @@ import { peerAddressesOf, wasRemoved } from './peers/roster.ts';
 import { Traffic } from './peers/traffic.ts';
 import type { OnSnapshotDone, Transport } from './peers/transport.ts';
 import { IncomingSnapshots } from './snapshots/snapshot-receiver.ts';
-import { PEER_SNAPSHOT_LIMITS } from './snapshots/snapshot-views.ts';
+import { PEER_SNAPSHOT_LIMITS, type SnapshotView } from './snapshots/snapshot-views.ts';
 
 /** A parsed listen URL for peers. */
 export type PeerListener = DialAddress & {
@@ -124,9 +124,8 @@ type Peer = {
   readonly route: PeerRoute;
   isLearner: boolean;
   readonly link: PeerLink;
-  /** Progress of the snapshot that is being sent to the peer. */
-  snapshotSentBytes: number;
-  snapshotSizeBytes: number;
+  /** The snapshot that is being sent to the peer. */
+  snapshot?: Pick<SnapshotView, 'progress'> | undefined;
 };
 
 /** The network of one member. `attach` the member before `open`. */
@@ -398,8 +397,6 @@ export class Network {
         route,
         isLearner,
         link,
-        snapshotSentBytes: 0,
-        snapshotSizeBytes: 0,
       });
       if (this.#isOpen) link.start();
     }
@@ -490,8 +487,10 @@ export class Network {
     const raft = this.#member?.raft;
     const isLeading = raft?.role === Role.Leader;
     return [...this.#peers.values()]
-      .map(({ link, route, ...facts }) => ({
+      .map(({ link, route, snapshot, ...facts }) => ({
         ...facts,
+        snapshotSentBytes: snapshot?.progress().doneBytes ?? 0,
+        snapshotSizeBytes: snapshot?.progress().totalBytes ?? 0,
         address: route.current.address,
         port: route.current.port,
         isOnline: link.isOnline,
@@ -516,7 +515,8 @@ export class Network {
     try {
       const reader = await this.#member!.background.snapshots.open(PEER_SNAPSHOT_LIMITS);
       index = reader.applied.index;
-      peer.snapshotSizeBytes = this.#options.store.size().dbSizeInUseBytes;
+      peer.snapshot = reader;
+      const endTask = this.#member!.metrics.tasks.begin('snapshot-send', reader.progress);
       try {
         await sendSnapshot(
           {
@@ -530,21 +530,19 @@ export class Network {
             protocolVersion,
             versionMin: this.#versionMin(),
             meta: reader.applied,
+            sizes: reader.sizes,
             nextChunk: async () => {
               await new Promise<void>((resolve) => void clock.soon(resolve));
               await reader.readAhead();
-              const chunk = reader.next();
-              peer.snapshotSentBytes += chunk?.length ?? 0;
-              peer.snapshotSizeBytes = Math.max(peer.snapshotSizeBytes, peer.snapshotSentBytes);
-              return chunk;
+              return reader.next();
             },
           },
           this.#stopped.signal,
         );
       } finally {
         reader.close();
-        peer.snapshotSentBytes = 0;
-        peer.snapshotSizeBytes = 0;
+        endTask();
+        if (peer.snapshot === reader) peer.snapshot = undefined;
       }
     } catch (cause) {
       const reason = messageOf(cause);

@@ -4,6 +4,7 @@ import { onlyArgument } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { openInvocation } from '../line/context.ts';
 import { parseInteger } from '../line/flag-values.ts';
+import { showTask } from '../terminal/task-progress.ts';
 
 export const command: Command = defineCommand({
   summary: 'discard the key history before a revision',
@@ -22,7 +23,8 @@ export const command: Command = defineCommand({
   run: async (argv, context) => {
     const revision = parseInteger(onlyArgument(argv, 1, 'compaction command needs 1 argument'));
     const { client } = await openInvocation(context, argv, undefined);
-    await client.compact(revision, { physical: argv.physical ?? false });
+    const stop = showTask(client, context.terminal, 'compaction');
+    await client.compact(revision, { physical: argv.physical ?? false }).finally(stop);
     context.terminal.write(`compacted revision ${revision}\n`);
   },
 });

@@ -11,7 +11,9 @@ import { type Command, defineCommand } from '../line/command.ts';
 import { type Invocation, openInvocation } from '../line/context.ts';
 import { ExitCode, ReportedFailure } from '../line/errors.ts';
 import { TAKES } from '../line/flag-values.ts';
+import { awaitTask } from '../line/long-task.ts';
 import { chooseEndpoints, ENDPOINT_FLAGS, targetOf } from '../monitoring/endpoint.ts';
+import type { Terminal } from '../terminal/terminal.ts';
 
 const NOT_TAKEN_OVER =
   "left unchanged: kvorum copies etcd's data without its free space at start-up";
@@ -43,7 +45,7 @@ export const command: Command = defineCommand({
     let failedCount = 0;
     for (const endpoint of await chooseEndpoints(invocation, argv.cluster ?? false)) {
       try {
-        const what = await defragmentEndpoint(invocation, endpoint);
+        const what = await defragmentEndpoint(invocation, terminal, endpoint);
         terminal.write(`Finished defragmenting etcd member[${endpoint}]\n`);
         terminal.writeError(`${endpoint}: ${what}\n`);
       } catch (failure) {
@@ -56,16 +58,17 @@ export const command: Command = defineCommand({
   },
 });
 
-/** Defragments one member and describes the result. Only an explicit timeout ends the wait. */
+/** Defragments one member and describes the result. */
 async function defragmentEndpoint(
-  { client, settings }: Invocation,
+  invocation: Invocation,
+  terminal: Terminal,
   endpoint: string,
 ): Promise<string> {
-  // An unreachable member must fail within the usual timeout, not the long one.
-  await client.status({ endpoint });
-  const timeout = settings.hasDefaultTimeout ? {} : { timeoutMs: settings.requestTimeoutMs };
+  const { defragment } = invocation.client;
   try {
-    return describeResult(await client.defragment({ endpoint, ...timeout }));
+    return describeResult(
+      await awaitTask(invocation, terminal, 'defragmentation', endpoint, defragment),
+    );
   } catch (failure) {
     // Scheduled jobs must keep succeeding during a rolling upgrade.
     if (!hasCode(failure, ErrorCode.ClusterTooOld)) throw failure;

@@ -14,6 +14,7 @@ import {
 } from '../line/context.ts';
 import { CommandError, ExitCode, ReportedFailure } from '../line/errors.ts';
 import { integerFlag, TAKES } from '../line/flag-values.ts';
+import { awaitTask } from '../line/long-task.ts';
 import type { Flags } from '../line/settings.ts';
 import { clientUrlsOf, surveyMembers } from '../line/survey.ts';
 import type { EndpointHealth, EndpointStatus } from '../printers/printer.ts';
@@ -84,7 +85,9 @@ const endpointHashkvCommand = defineCommand({
     const revision = argv.rev ?? 0;
     const query = async (endpoint: string) => ({
       endpoint,
-      reply: await invocation.client.hashKv({ endpoint, revision }),
+      reply: await awaitTask(invocation, context.terminal, 'hash', endpoint, (options) =>
+        invocation.client.hashKv({ ...options, revision }),
+      ),
     });
     const { responses, failures } = await queryEach(context, endpoints, 'hash', query);
     invocation.printer.endpointHash(responses);

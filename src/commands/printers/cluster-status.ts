@@ -12,6 +12,7 @@ import {
 import type { Placement } from '../../../include/placement.ts';
 import type { StandingReply } from '../../../include/rpc.ts';
 import { listAlarms } from '../../base/alarms.ts';
+import { formatByteSize } from '../../base/byte-size.ts';
 import { printJson } from '../../base/go-json.ts';
 import { fullPlacement, usesPlacement, voterRecords, zoneWarnings } from '../../base/placement.ts';
 import { printable } from '../../base/printable.ts';
@@ -23,6 +24,7 @@ import {
   numberOf,
 } from '../../client/operations/node-rates.ts';
 import { roundTripsOf, type StatusRow, statusRows } from '../../client/operations/status-rows.ts';
+import { type TaskProgress, tasksOf } from '../../client/operations/task-progress.ts';
 import { describeConflict } from '../../node/standing/conflicts.ts';
 import {
   STALE_DATABASE_METRIC,
@@ -68,6 +70,7 @@ type Row = StatusRow &
     readonly hasStaleEtcdDatabase: true | undefined;
     readonly wait: Explanation | undefined;
     readonly outdatedBootstrapList: Explanation | undefined;
+    readonly tasks: readonly TaskProgress[] | undefined;
   };
 
 /** A node of another history that a member refuses. */
@@ -93,6 +96,7 @@ export function printClusterStatus(
     const { conflict, isRejoining } = standings[slot] ?? {};
     const { status, sample } = nodes[slot]!;
     const record = placed?.roster?.members.find(({ id }) => id === row.id);
+    const tasks = sample === undefined ? [] : tasksOf(sample);
     const placement = record && {
       ...fullPlacement(record),
       roundTripMs: status && roundTripsOf(status),
@@ -107,6 +111,7 @@ export function printClusterStatus(
       hasStaleEtcdDatabase: (sample && numberOf(sample, STALE_DATABASE_METRIC) === 1) || undefined,
       wait: sample && explanationOf(sample, WAIT_METRIC),
       outdatedBootstrapList: sample && explanationOf(sample, OUTDATED_LIST_METRIC),
+      tasks: tasks.length === 0 ? undefined : tasks,
       ...placement,
     };
   });
@@ -139,6 +144,9 @@ export function printClusterStatus(
   if (rows.some(({ isCopy }) => isCopy)) output(COPY_NOTICE);
   if (backup !== undefined) output(describeBackup(backup));
   const advice = [
+    ...rows.flatMap(({ id = 0, tasks = [] }) =>
+      tasks.map((task) => `In progress: node ${hexId(id)}: ${describeTask(task)}`),
+    ),
     ...explainNodes(rows, 'Waiting', ({ wait }) => wait),
     ...explainNodes(rows, 'Warning', ({ outdatedBootstrapList }) => outdatedBootstrapList),
     hasConflict ? undefined : nextStep(nodes),
@@ -161,6 +169,10 @@ function explainNodes(
 
 function describeExplanation(explanation: Explanation | undefined): string | undefined {
   return explanation && printable(`${explanation.reason}: ${explanation.remedy}`);
+}
+
+function describeTask({ task, doneBytes, totalBytes }: TaskProgress): string {
+  return `${printable(task)}, ${formatByteSize(doneBytes)} of ${formatByteSize(totalBytes)}`;
 }
 
 /** Returns what to do about the most serious problem of the nodes, if they have one. */
@@ -235,6 +247,7 @@ function fieldsOf(row: Row, backup: BackupView | undefined): string {
     HasStaleEtcdDatabase: row.hasStaleEtcdDatabase,
     Wait: describeExplanation(row.wait),
     OutdatedBootstrapList: describeExplanation(row.outdatedBootstrapList),
+    Task: row.tasks?.map(describeTask),
     Leader: row.leader,
     RaftTerm: row.term,
     RaftAppliedIndex: row.applied,

@@ -1,6 +1,5 @@
 /** etcd's Maintenance service: operator requests to a member. */
 
-import { DEFRAG_TIMEOUT_MS } from '../../../include/client.ts';
 import type { EtcdRelease } from '../../../include/gateway.ts';
 import type { Log } from '../../../include/log.ts';
 import { NO_NODE } from '../../../include/node.ts';
@@ -17,8 +16,8 @@ import { isMeantToVote, nodeIdOf } from './cluster.ts';
 import { downgradeInfo, handleDowngrade } from './downgrade.ts';
 import { streamSnapshot } from './snapshot.ts';
 
-/** Timeout for hashing a node's history, which takes a minute or two for 30 GB. */
-const HASH_TIMEOUT_MS = 600_000;
+/** As in etcd, only the client's deadline ends a call whose time grows with the store. */
+const NO_TIMEOUT = Number.POSITIVE_INFINITY;
 
 /** Registers the Maintenance service. @param release the etcd release that the gateway reports */
 export function addMaintenance(
@@ -32,7 +31,7 @@ export function addMaintenance(
   );
   methods.unaryAsync(MaintenanceService.Alarm, (request, call) => handleAlarm(node, request, call));
   methods.unaryAsync(MaintenanceService.Defragment, async (_request, call) => {
-    await node.requestLocal({ type: FrameType.Defragment }, DEFRAG_TIMEOUT_MS, call);
+    await node.requestLocal({ type: FrameType.Defragment }, NO_TIMEOUT, call);
     return { header: undefined };
   });
   // Hashes only the key history, because the other stored data differs between members.
@@ -65,7 +64,7 @@ export function addMaintenance(
 
 /** Returns the hash of the local node's key history. */
 function hashKv(node: NodeClient, revision: number, call: Call<never>): Promise<HashKvReply> {
-  return node.request({ type: FrameType.HashKv, body: { revision } }, call, HASH_TIMEOUT_MS);
+  return node.request({ type: FrameType.HashKv, body: { revision } }, call, NO_TIMEOUT);
 }
 
 async function statusResponse(

@@ -191,14 +191,17 @@ class LmdbBase implements LmdbFileBase {
 
   readonly snapshot = (): ByteMapSnapshot => {
     const view = this.#openView();
-    view.sizes = this.#file.trees.map((tree) => {
-      // As of the transaction that was just opened.
+    // As of the transaction that was just opened.
+    view.sizes = this.tableSizes();
+    return view;
+  };
+
+  readonly tableSizes = (): readonly TableSize[] =>
+    this.#file.trees.map((tree) => {
       const stats: unknown = tree.getStats();
       const sizeBytes = treePages(stats, []) * readNumber(stats, ['pageSize']);
       return { pairCount: readNumber(stats, ['entryCount']), sizeBytes };
     });
-    return view;
-  };
 
   readonly size = (): StoreSize => {
     if (this.#size !== undefined) return this.#size;

@@ -16,10 +16,11 @@
 
 import { type FileHandle, mkdir, open, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import type { DefragmentControl, Table } from '../../../include/kvstore.ts';
+import type { DefragmentControl, Table, TableSize } from '../../../include/kvstore.ts';
 import { assert } from '../../base/assert.ts';
 import { freeGradually } from '../../base/free-gradually.ts';
 import { ALL_PAIRS } from '../map/pair-cursor.ts';
+import { progressOf } from '../map/pass-progress.ts';
 import { ReadAhead } from '../map/read-ahead.ts';
 import type { SharedRecords } from '../map/slabs.ts';
 import { createLmdbBase, type LmdbFileBase } from './base.ts';
@@ -58,6 +59,8 @@ export class DefragmentedCopy {
   /** Why the journal lacks a flush; undefined if it is complete. */
   #journalFailure: { readonly cause: unknown } | undefined;
   #target: LmdbFileBase | undefined;
+  readonly #sizes: readonly TableSize[];
+  #copiedCount = 0;
 
   constructor(storeFile: string, source: LmdbFileBase, control: DefragmentControl) {
     this.#directory = copyDirectoryOf(storeFile);
@@ -65,6 +68,7 @@ export class DefragmentedCopy {
     this.#source = source;
     this.#ahead = new ReadAhead(source);
     this.#control = control;
+    this.#sizes = source.tableSizes();
   }
 
   /** The number of flushes that the copy has yet to receive. */
@@ -153,6 +157,7 @@ export class DefragmentedCopy {
       await this.#control.pause();
       this.#throwIfFailed();
       from = this.#loadStep(table, from, loader);
+      this.#control.onProgress?.(progressOf(this.#sizes, this.#copiedCount));
       await loader.settle();
     }
   }
@@ -169,6 +174,7 @@ export class DefragmentedCopy {
           throw this.#source.recordCorruption(`the keys of table ${table} are out of order`);
         }
         sizeBytes += key.length + value.length;
+        this.#copiedCount += 1;
         cursor.advance();
       }
       return cursor.key;

@@ -141,6 +141,7 @@ function baseOf(pairs: ReadPairs, refuse: () => never): MapBase {
     refresh: refuse,
     snapshot: refuse,
     size: refuse,
+    tableSizes: refuse,
     lastCommitMs: refuse,
     defragment: refuse,
     scrub: refuse,

@@ -88,6 +88,7 @@ export class ReplaceableBase implements MapBase {
   readonly isReadingFromDisk = (): boolean => this.#file.base.isReadingFromDisk();
   readonly refresh: MapBase['refresh'] = () => this.#file.base.refresh();
   readonly size: MapBase['size'] = () => this.#file.base.size();
+  readonly tableSizes: MapBase['tableSizes'] = () => this.#file.base.tableSizes();
   readonly lastCommitMs: MapBase['lastCommitMs'] = () => this.#file.base.lastCommitMs();
   readonly scrub: MapBase['scrub'] = (place) => this.#file.base.scrub(place);
   readonly corruption: MapBase['corruption'] = () => this.#corruptions.first;
@@ -134,7 +135,7 @@ export class ReplaceableBase implements MapBase {
     await this.#file.base.close();
   };
 
-  async #defragment({ pause, signal: cancelled }: DefragmentControl): Promise<void> {
+  async #defragment({ signal: cancelled, ...control }: DefragmentControl): Promise<void> {
     assert(!this.#isClosed, 'a closed map is not defragmented');
     if (this.#failure !== undefined) throw this.#failure;
     const aborter = new AbortController();
@@ -143,7 +144,7 @@ export class ReplaceableBase implements MapBase {
     cancelled.addEventListener('abort', cancel);
     if (cancelled.aborted) cancel();
     const old = this.#file;
-    const copy = new DefragmentedCopy(this.#path, old.base, { pause, signal });
+    const copy = new DefragmentedCopy(this.#path, old.base, { ...control, signal });
     this.#job = { copy, aborter };
     try {
       await copy.load();

@@ -67,6 +67,7 @@ export function createLayeredMap(base: MapBase): ByteMap {
     flush: () => map.flush(),
     snapshot: () => map.snapshot(),
     size: () => base.size(),
+    tableSizes: () => base.tableSizes(),
     lastCommitMs: () => base.lastCommitMs(),
     defragment: (control) => base.defragment(control),
     corruption: () => base.corruption(),

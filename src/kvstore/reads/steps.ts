@@ -9,6 +9,7 @@
 import {
   type LongRead,
   OLD_KEY_BYTES_MAX,
+  type PassProgress,
   type ScanBounds,
   type Table,
 } from '../../../include/kvstore.ts';
@@ -35,6 +36,8 @@ export type StepBudget = {
   visitsLeft: number;
   /** The approximate memory of the result so far. A read that collects data adds to it. */
   heldBytes: number;
+  /** Set by a read that can tell its progress. */
+  progress?: () => PassProgress;
   /** Asks the caller to delay the next step until a fetch has ended. Absent if it cannot wait. */
   readonly waitFor?: (fetching: Promise<void>) => void;
 };
@@ -51,13 +54,14 @@ export function beginSteps<T>(
   const waitFor = (promise: Promise<void>): void => {
     fetching = promise;
   };
-  const budget = { state, visitsLeft: stepVisits(state()), heldBytes: 0, waitFor };
+  const budget: StepBudget = { state, visitsLeft: stepVisits(state()), heldBytes: 0, waitFor };
   const steps = read(budget);
   const first = steps.next();
   if (first.done === true) return first.value;
   return {
     heldBytes: () => budget.heldBytes,
     fetching: () => fetching,
+    progress: () => budget.progress?.(),
     step: () => {
       fetching = undefined;
       const { done, value } = steps.next();

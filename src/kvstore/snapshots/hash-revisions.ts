@@ -3,13 +3,14 @@
  * same compact revision. `endpoint hashkv` prints it, and members compare it with each other.
  *
  * Compacted revisions must be removed and deletions must be fully written, so hashing waits for
- * both to finish. A compaction during hashing restarts it.
+ * both to finish. If a later compaction begins to remove revisions, the hash restarts.
  */
 
 import { crc32 } from 'node:zlib';
 import { type HashResult, Table } from '../../../include/kvstore.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
 import { keyAfter } from '../../base/key-prefix.ts';
+import { progressOf } from '../map/pass-progress.ts';
 import { ReadAhead } from '../map/read-ahead.ts';
 import { findKey } from '../reads/range.ts';
 import { type StepBudget, type Steps, spendBytes, yieldInPass } from '../reads/steps.ts';
@@ -56,22 +57,26 @@ function survivesSweep(state: StoreState, revisionKey: Buffer, record: Buffer): 
   return kept?.modRevision === main && kept.version === version;
 }
 
-/** @returns undefined when the store was compacted, or replaced, meanwhile */
+/** @returns undefined when a later compaction has changed the store, or it was replaced */
 function* hashUpTo(
   pace: StepBudget,
   state: StoreState,
   revision: number,
 ): Steps<number | undefined> {
-  const { compactRevision } = state;
+  const { compactRevision, sweptBytes } = state;
+  const wasSwept = isSwept(state);
   const to = encodeRevisionKey(revision + 1, 0);
   const ahead = new ReadAhead(state.map);
   let from = encodeRevisionKey(0, 0);
   let hash = crc32(encodeRevisionKey(revision, 0));
+  let count = 0;
+  pace.progress = () => progressOf([pace.state().map.tableSizes()[Table.Revisions]!], count);
   for (;;) {
     let last: Buffer | undefined;
     state.map.scan(Table.Revisions, { from, to, reverse: false, lends: true }, (key, record) => {
-      if (isSwept(state) || survivesSweep(state, key, record))
+      if (wasSwept || isSwept(state) || survivesSweep(state, key, record))
         hash = crc32(record, crc32(key, hash));
+      count += 1;
       pace.visitsLeft -= 1;
       spendBytes(pace, record.length);
       last = key;
@@ -80,6 +85,8 @@ function* hashUpTo(
     if (last === undefined || pace.visitsLeft > 0) return hash;
     from = keyAfter(last);
     yield* yieldInPass(pace, ahead, Table.Revisions, { from, to, reverse: false });
-    if (pace.state() !== state || state.compactRevision !== compactRevision) return undefined;
+    const isUntouched = wasSwept && state.sweptBytes === sweptBytes;
+    const isOvertaken = state.compactRevision !== compactRevision && !isUntouched;
+    if (pace.state() !== state || isOvertaken) return undefined;
   }
 }

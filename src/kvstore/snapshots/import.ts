@@ -3,7 +3,8 @@
  * ready to be installed. Chunk boundaries may fall anywhere.
  */
 
-import type { BulkLoad, ByteMap } from '../../../include/kvstore.ts';
+import type { BulkLoad, ByteMap, PassProgress, TableSize } from '../../../include/kvstore.ts';
+import { progressOf } from '../map/pass-progress.ts';
 import { loadState, type StoreState } from '../state/store-state.ts';
 import { corruptSnapshotError, SnapshotPairs } from './pairs.ts';
 
@@ -24,6 +25,11 @@ export class SnapshotImport {
   async write(chunk: Buffer): Promise<void> {
     this.#pairs.write(chunk);
     await this.#fill.settle();
+  }
+
+  /** Returns how much has been loaded of a snapshot whose tables have these sizes. */
+  progress(sizes: readonly TableSize[]): PassProgress {
+    return progressOf(sizes, this.#pairs.count);
   }
 
   /** Checks that the stream is complete, and makes it durable. @returns the map and its state */

@@ -47,6 +47,11 @@ export class SnapshotPairs {
     this.#take = take;
   }
 
+  /** The number of pairs so far. */
+  get count(): number {
+    return this.#pairCount;
+  }
+
   /** Takes ownership of a chunk. @throws KvorumError FrameMalformed if the stream is corrupt */
   write(chunk: Buffer): void {
     const rest = this.#rest;

@@ -8,10 +8,16 @@
  */
 
 import { crc32 } from 'node:zlib';
-import { type ByteMapSnapshot, SNAPSHOT_CHUNK_BYTES, Table } from '../../../include/kvstore.ts';
+import {
+  type ByteMapSnapshot,
+  type PassProgress,
+  SNAPSHOT_CHUNK_BYTES,
+  Table,
+} from '../../../include/kvstore.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import { keyAfter } from '../../base/key-prefix.ts';
 import { ALL_PAIRS } from '../map/pair-cursor.ts';
+import { progressOf } from '../map/pass-progress.ts';
 import type { ReadAhead } from '../map/read-ahead.ts';
 import { isDowngradePair } from '../records/cluster-version.ts';
 import { writeCounter } from '../records/key.ts';
@@ -73,6 +79,11 @@ export class SnapshotStream {
       this.#checksum = crc32(chunk.subarray(0, used), this.#checksum);
     }
     return used === 0 ? undefined : chunk.subarray(0, used);
+  }
+
+  /** Returns how much `next` has read. */
+  progress(): PassProgress {
+    return progressOf(this.#view.sizes, this.#pairCount);
   }
 
   /** Starts again at the first chunk. */

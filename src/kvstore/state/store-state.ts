@@ -98,6 +98,8 @@ export type StoreState = {
   hasOpenEffects: boolean;
   /** The last compaction whose sweep a request waited for, or NEVER_COMPACTED. Not persisted. */
   awaitedCompaction: number;
+  /** The bytes of the revisions that sweeps have visited. Not persisted. */
+  sweptBytes: number;
 };
 
 /** How the methods of a store reach its state. A change that meets corruption halts the store. */
@@ -223,6 +225,7 @@ export function loadState(
     applied: NOTHING_APPLIED,
     hasOpenEffects: false,
     awaitedCompaction: NEVER_COMPACTED,
+    sweptBytes: 0,
     ...saved,
   };
 }

@@ -111,6 +111,7 @@ export function compactStep(state: StoreState): number {
     sizeBytes += record.length;
     return true;
   });
+  state.sweptBytes += sizeBytes;
   let removedCount = 0;
   for (const [key, record] of visited) removedCount += sweep(state, key, record);
 

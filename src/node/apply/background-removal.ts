@@ -3,11 +3,12 @@
  * in steps, each in its own event-loop iteration, until none is left.
  *
  *   step --> more to delete: pause, next step
- *        --> more to compact: ahead of its pace? a later pump continues
+ *        --> more to compact: ahead of its pace, or a hash check runs? a later pump continues
  *                             pages in memory? pause, next step
  *                             else read ahead in another thread, then the next step
  */
 
+import type { PassProgress } from '../../../include/kvstore.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { Store } from '../../kvstore/store.ts';
 import type { Throttle } from '../maintenance/throttle.ts';
@@ -30,6 +31,8 @@ export type BackgroundRemovalOptions = {
   readonly isOpen: () => boolean;
   /** Returns false while the store has too much unflushed data. */
   readonly mayRemove: () => boolean;
+  /** Returns whether a hash check runs, which a compaction step would restart. */
+  readonly isHashing: () => boolean;
   /** Does one deletion step and returns whether more remains. */
   readonly deleteStep: () => boolean;
   /** Does one compaction step and returns whether more remains. */
@@ -47,10 +50,13 @@ export class BackgroundRemoval {
   #isReadingAhead = false;
   /** The duration of the last step. */
   #tookMs = 0;
+  /** Where the sweep in progress took its first step. */
+  #began: { readonly revision: number; readonly sweptBytes: number } | undefined;
 
   constructor(options: BackgroundRemovalOptions) {
     this.#options = options;
     this.#pacer = new CompactionPacer(options.store);
+    options.metrics.tasks.begin('compaction', () => this.#progress());
   }
 
   /**
@@ -75,12 +81,12 @@ export class BackgroundRemoval {
   }
 
   #hasWork(): boolean {
-    const { store, clock } = this.#options;
+    const { store, clock, isHashing } = this.#options;
     if (store.deletions.count() > 0) return true;
     if (store.isSweepHeld()) return false;
     if (this.#isReadingAhead || store.compactedPhysically() >= store.compactRevision())
       return false;
-    return store.isCompactionAwaited() || this.#pacer.isDue(clock.nowMs());
+    return store.isCompactionAwaited() || (!isHashing() && this.#pacer.isDue(clock.nowMs()));
   }
 
   #compact(): boolean {
@@ -99,11 +105,24 @@ export class BackgroundRemoval {
   #compactStep(): boolean {
     const { store, clock, compactStep, metrics } = this.#options;
     const beganMs = clock.nowMs();
+    this.#began ??= { revision: store.compactedPhysically(), sweptBytes: store.sweptBytes() };
     const hasMore = compactStep();
     const nowMs = clock.nowMs();
     metrics.compactions.stepped(beganMs, nowMs);
     const isDone = store.compactedPhysically() >= store.compactRevision();
     if (isDone) metrics.compactions.ended(nowMs, clock.wallMs());
+    if (isDone) this.#began = undefined;
     return hasMore;
+  }
+
+  /** Extrapolates from the revisions so far. A sweep that nobody waits for is routine. */
+  #progress(): PassProgress | undefined {
+    const { store } = this.#options;
+    if (this.#began === undefined || !store.isCompactionAwaited()) return undefined;
+    const { revision, sweptBytes } = this.#began;
+    const doneBytes = store.sweptBytes() - sweptBytes;
+    const part = (store.compactedPhysically() - revision) / (store.compactRevision() - revision);
+    if (doneBytes <= 0 || part <= 0) return undefined;
+    return { doneBytes, totalBytes: Math.round(doneBytes / part) };
   }
 }

@@ -3,9 +3,10 @@
  *
  * A slow hash is more likely to be cancelled by the next check, or to be overtaken by a compaction.
  * A hash therefore runs at full speed after a compaction, and if the previous one gave no result.
+ * That compaction removes nothing until the hash has ended, unless a client waits for it.
  */
 
-import type { HashResult, LongRead, Store } from '../../../include/kvstore.ts';
+import type { HashResult, LongRead, PassProgress, Store } from '../../../include/kvstore.ts';
 import type { ErrorCode } from '../../../include/rpc.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { Throttle } from './throttle.ts';
@@ -52,6 +53,11 @@ export class BackgroundHash {
   /** Whether a hash is in progress. */
   get isRunning(): boolean {
     return this.#run !== undefined;
+  }
+
+  /** The progress of that hash. */
+  get progress(): PassProgress | undefined {
+    return this.#run?.reading.progress?.();
   }
 
   /** Starts hashing the current revision. A hash in progress ends without its callback. */

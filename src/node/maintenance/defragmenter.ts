@@ -8,7 +8,7 @@
  * It continues if its client disconnects, as in etcd.
  */
 
-import { type Store, StoreError } from '../../../include/kvstore.ts';
+import { type PassProgress, type Store, StoreError } from '../../../include/kvstore.ts';
 import type { Log } from '../../../include/log.ts';
 import {
   AUTO_DEFRAG_FREE_BYTES_MIN,
@@ -42,7 +42,7 @@ export type DefragmenterOptions = {
   readonly store: Store;
   readonly clock: Clock;
   readonly log: Log;
-  readonly metrics: Pick<NodeMetrics, 'defragmentations' | 'flushes'>;
+  readonly metrics: Pick<NodeMetrics, 'defragmentations' | 'flushes' | 'tasks'>;
   readonly throttle: Throttle;
   readonly pressure: Pick<MemoryPressure, 'runLargeTask'>;
   readonly space: Pick<DiskSpace, 'measureAvailable' | 'isLow'>;
@@ -150,7 +150,7 @@ export class Defragmenter {
   }
 
   async #defragment(signal: AbortSignal, isAutomatic: boolean): Promise<DefragmentResult> {
-    const { store, log, schedulePump, onFatal } = this.#options;
+    const { store, log, metrics, schedulePump, onFatal } = this.#options;
     await this.#finishCompaction(signal);
     this.#checkOpen();
     await unlessAborted(signal, store.flush().then(schedulePump, onFatal));
@@ -159,7 +159,14 @@ export class Defragmenter {
     await this.#checkSpace(inUseBytes, isAutomatic);
     this.#checkOpen();
     log.info('defragmenting the store', { sizeBytes: beforeBytes, inUseBytes, isAutomatic });
-    await store.defragment({ signal, pause: () => this.#pause(signal) });
+    let progress: PassProgress | undefined;
+    const onProgress = (latest: PassProgress): void => {
+      progress = latest;
+    };
+    const endTask = metrics.tasks.begin('defragmentation', () => progress);
+    await store
+      .defragment({ signal, pause: () => this.#pause(signal), onProgress })
+      .finally(endTask);
     this.#checkOpen();
     return { beforeBytes, afterBytes: store.size().dbSizeBytes };
   }

@@ -58,6 +58,7 @@ export type MemberMaintenanceOptions = {
 export class MemberMaintenance {
   readonly fitness: Fitness;
   readonly #alarms: Alarms;
+  readonly #hash: BackgroundHash;
   readonly #check: HashCheck;
   readonly #repair: Repair;
   readonly #compactor: AutoCompactor | undefined;
@@ -77,9 +78,11 @@ export class MemberMaintenance {
     this.#quotaLog = new QuotaLog(options);
     const isUrgent = (): boolean =>
       this.#alarms.known.some(({ kind }) => kind === AlarmKind.Corrupt);
+    this.#hash = new BackgroundHash({ ...options, isUrgent });
+    options.metrics.tasks.begin('hash-check', () => this.#hash.progress);
     this.#check = new HashCheck({
       ...options,
-      hash: new BackgroundHash({ ...options, isUrgent }),
+      hash: this.#hash,
       alarms: this.#alarms,
       corruptCheckMs,
       onReport: (...check) => this.#repair.evaluateHashes(...check),
@@ -116,6 +119,11 @@ export class MemberMaintenance {
   /** Like `alarms`, plus the disk alarms of peers that do not affect this member. */
   get clusterAlarms(): readonly ReportedAlarm[] {
     return union(this.#alarms.known, this.fitness.clusterAlarms);
+  }
+
+  /** Whether the store is being hashed for a check. */
+  get isHashing(): boolean {
+    return this.#hash.isRunning;
   }
 
   /** The progress of the store scrub. */

@@ -55,6 +55,7 @@ export function createApplying(
     onFatal,
     isOpen: member.isStoreOpen,
     mayRemove: () => flushPacer.mayRemove(),
+    isHashing: () => maintenance.isHashing,
     deleteStep: () => remove(() => replies.deleteStep()),
     compactStep: () => remove(() => replies.compactStep()),
     onStep: schedulePump,

@@ -321,6 +321,7 @@ export class Member implements MemberLoop {
       writes.versions.tick();
       background.snapshots.tick();
       if (isCheckDue) background.defragmenter.tick();
+      if (isCheckDue) this.metrics.tasks.tick(nowMs, this.options.log);
     }
     // Time-driven work runs only as often as deadlines are checked, and in this same event-loop
     // iteration, so an idle node does almost nothing.

@@ -63,6 +63,7 @@ export function memberFamilies(member: MemberFigures, status: NodeStatus): Metri
     member.cluster.waits.family(),
     featureFamily(member),
     ...diskFamilies(member),
+    ...member.metrics.tasks.families(),
     ...spaceFamilies(member),
     ...storeFamilies(member, status),
     ...writeFamilies(member),

@@ -19,6 +19,7 @@ import { REQUEST_TYPES, REQUESTS } from '../../rpc/codecs/request-table.ts';
 import type { Raft } from '../raft/raft.ts';
 import { AppliedWrites } from './applied-writes.ts';
 import { LatencyByType } from './latency-by-type.ts';
+import { LongTasks } from './long-tasks.ts';
 import { PeerSnapshots } from './peer-snapshots.ts';
 
 /** The compaction timings of one member since it started. */
@@ -89,6 +90,7 @@ export class NodeMetrics {
   readonly snapshotsSent = new PeerSnapshots();
   readonly snapshotsReceived = new PeerSnapshots();
   readonly compactions = new CompactionTimes();
+  readonly tasks = new LongTasks();
   /** Event-loop delay: the seconds by which each tick was late. */
   readonly loopDelays = new Histogram(LOOP_SECONDS_BOUNDS);
 

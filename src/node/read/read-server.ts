@@ -95,9 +95,8 @@ export class ReadServer {
   serveHash(responder: Responder, id: number, revision: number): void {
     const { clock, metrics, schedulePump } = this.#options;
     const beganMs = clock.nowMs();
-    serveHash(this.#context, responder, id, revision, () =>
-      metrics.clientHashes.observe((clock.nowMs() - beganMs) / 1_000),
-    );
+    const onHashed = (): void => metrics.clientHashes.observe((clock.nowMs() - beganMs) / 1_000);
+    serveHash(this.#context, responder, id, revision, { tasks: metrics.tasks, onHashed });
     schedulePump();
   }
 

@@ -4,6 +4,7 @@
  */
 
 import {
+  type HashResult,
   type KeySpan,
   type LongRead,
   NO_RANGE_END,
@@ -41,6 +42,7 @@ import { listBytes } from '../../rpc/codecs/reply-parts.ts';
 import type { Lessor } from '../leases/lessor.ts';
 import type { PendingLeaseChanges } from '../leases/pending-lease-changes.ts';
 import type { V2Clock } from '../leases/v2-clock.ts';
+import type { LongTasks } from '../metrics/long-tasks.ts';
 import type { FlowControl, Responder } from '../respond/responder.ts';
 import { authorize } from '../state-machine/authorize.ts';
 import type { LongReads } from './long-reads.ts';
@@ -349,12 +351,19 @@ export function serveHash(
   responder: Responder,
   id: number,
   revision: number,
-  onHashed: () => void,
+  metrics: { readonly tasks: LongTasks; readonly onHashed: () => void },
 ): void {
-  const begin = () => member.store.beginHash(revision);
+  let progress: LongRead<HashResult>['progress'];
+  const endTask = metrics.tasks.begin('hash', () => progress?.());
+  const begin = () => {
+    const begun = member.store.beginHash(revision);
+    if (typeof begun === 'object' && 'step' in begun) progress = begun.progress;
+    return begun;
+  };
   member.longReads.add(responder, id, begin, (result) => {
+    endTask();
     if (typeof result === 'number') return responder.reject(id, result, undefined);
-    onHashed();
+    metrics.onHashed();
     const { revision: hashRevision, compactRevision, hash } = result;
     respond(member, responder, id, FrameType.HashKv, { hashRevision, compactRevision, hash });
   });

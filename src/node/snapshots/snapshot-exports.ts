@@ -9,7 +9,7 @@
  */
 
 import { crc32 } from 'node:zlib';
-import { StoreCorruption, type TableSize } from '../../../include/kvstore.ts';
+import { type PassProgress, StoreCorruption, type TableSize } from '../../../include/kvstore.ts';
 import {
   ErrorCode,
   KvorumError,
@@ -141,15 +141,46 @@ export class SnapshotExports {
   }
 
   async #send(reader: SnapshotView, sink: SnapshotSink, hasPreview: boolean): Promise<void> {
-    const { clock, throttle, metrics } = this.#options;
+    const { clock, metrics } = this.#options;
     const beganMs = clock.nowMs();
-    let bytes = 0;
-    let checksum = 0;
-    let isPreview = hasPreview;
-    let previewBytes = 0;
-    const passBytesMax = reader.sizes.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
-    const bytesMax = hasPreview ? 2 * passBytesMax : passBytesMax;
-    if (!isPreview) sink.sizes(reader.sizes);
+    const passCount = hasPreview ? 2 : 1;
+    let passesDone = 0;
+    const progress = (): PassProgress => {
+      const { doneBytes, totalBytes } = reader.progress();
+      return { doneBytes: passesDone * totalBytes + doneBytes, totalBytes: passCount * totalBytes };
+    };
+    const dueMs = (): number => {
+      const { doneBytes, totalBytes } = progress();
+      return beganMs + (TARGET_DURATION_MS * doneBytes) / Math.max(1, totalBytes);
+    };
+    const endTask = metrics.tasks.begin('backup', progress);
+    try {
+      if (hasPreview) {
+        if ((await this.#pass(reader, sink, dueMs, true)) === undefined) return;
+        passesDone = 1;
+      }
+      sink.sizes(reader.sizes);
+      const totals = await this.#pass(reader, sink, dueMs, false);
+      if (totals === undefined) return;
+      metrics.backups.observe((clock.nowMs() - beganMs) / 1_000);
+      sink.end(totals, reader.revision);
+    } finally {
+      endTask();
+    }
+  }
+
+  /**
+   * Sends all chunks once. Returns their totals, or undefined if the client has gone.
+   * @param dueMs returns the time by which the chunks so far should have been sent
+   */
+  async #pass(
+    reader: SnapshotView,
+    sink: SnapshotSink,
+    dueMs: () => number,
+    isPreview: boolean,
+  ): Promise<SnapshotTotals | undefined> {
+    const { clock, throttle, isOpen } = this.#options;
+    const totals = { bytes: 0, crc32: 0 };
     while (!sink.isClosed()) {
       reader.throwIfAborted();
       if (sink.queuedBytes() >= SNAPSHOT_QUEUED_BYTES) {
@@ -157,38 +188,23 @@ export class SnapshotExports {
         continue;
       }
       await reader.readAhead();
+      if (!isOpen()) throw storeClosed();
       const startMs = clock.nowMs();
-      const chunk = this.#next(reader, isPreview);
-      if (chunk === undefined && isPreview) {
-        isPreview = false;
-        sink.sizes(reader.sizes);
-        continue;
-      }
-      if (chunk === undefined) {
-        metrics.backups.observe((clock.nowMs() - beganMs) / 1_000);
-        return sink.end({ bytes, crc32: checksum }, reader.revision);
-      }
-      if (isPreview) previewBytes += chunk.length;
-      else {
-        bytes += chunk.length;
-        checksum = crc32(chunk, checksum);
-      }
+      const chunk = reader.next(isPreview);
+      if (chunk === undefined) return totals;
+      totals.bytes += chunk.length;
+      if (!isPreview) totals.crc32 = crc32(chunk, totals.crc32);
       sink.chunk(chunk);
       const nowMs = clock.nowMs();
       const tookMs = nowMs - startMs;
-      const dueMs = beganMs + TARGET_DURATION_MS * ((previewBytes + bytes) / bytesMax);
-      const untilDueMs = reader.isUnderPressure ? 0 : dueMs - nowMs;
+      const untilDueMs = reader.isUnderPressure ? 0 : dueMs() - nowMs;
       const pauseMs = Math.max(
         PAUSE_FACTOR_MIN * tookMs,
         Math.min(PAUSE_FACTOR * tookMs, untilDueMs),
       );
       await new Promise<void>((resolve) => throttle.whileBusy(pauseMs, resolve));
     }
-  }
-
-  #next(reader: SnapshotView, rewinds: boolean): Buffer | undefined {
-    if (!this.#options.isOpen()) throw storeClosed();
-    return reader.next(rewinds);
+    return undefined;
   }
 }
 

@@ -50,8 +50,10 @@ export class IncomingSnapshots {
     const stream = {};
     const { log, clock, metrics } = this.#member.options;
     let ended: SnapshotEnded = () => {};
+    let endTask = (): void => {};
     const onFailed = (error: unknown): void => {
       ended(false);
+      endTask();
       if (this.#current !== stream) return;
       const writer = this.#writer;
       this.#end();
@@ -76,6 +78,10 @@ export class IncomingSnapshots {
         if (this.#current === stream) this.#writer = writer;
         else this.#discard(writer);
       },
+      onSizes: (sizes) => {
+        const writer = this.#writerOf(stream);
+        endTask = metrics.tasks.begin('snapshot-receive', () => writer.progress(sizes));
+      },
       onChunk: (chunk) => this.#writerOf(stream).write(chunk),
       onEnd: async ({ bytes }) => {
         const position = await this.#writerOf(stream)
@@ -84,6 +90,7 @@ export class IncomingSnapshots {
             onFailed(cause);
             throw cause;
           });
+        endTask();
         this.#writerOf(stream);
         this.#end();
         this.#checkLeader(from);

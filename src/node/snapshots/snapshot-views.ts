@@ -69,6 +69,7 @@ export class SnapshotView {
   readonly revision: number;
   readonly sizes: SnapshotReader['sizes'];
   readonly readAhead: SnapshotReader['readAhead'];
+  readonly progress: SnapshotReader['progress'];
   /** Whether the file has grown since the first check and exceeds the quota. */
   isUnderPressure = false;
   readonly #reader: SnapshotReader;
@@ -92,6 +93,7 @@ export class SnapshotView {
     this.revision = reader.revision;
     this.sizes = reader.sizes;
     this.readAhead = reader.readAhead;
+    this.progress = reader.progress;
     this.#reader = reader;
     this.#limits = limits;
     this.#clock = clock;

@@ -1,5 +1,5 @@
 /**
- * Receives a snapshot stream: begin, chunks, end, handled one at a time in that order. Reading
+ * Receives a snapshot stream: begin, sizes, chunks, end, handled one at a time in that order. Reading
  * pauses while a callback's promise is pending, which applies backpressure to the sender.
  *
  * Invariant: after onBegin, exactly one of onEnd (complete, with a valid checksum) and onFailed is
@@ -7,6 +7,7 @@
  */
 
 import { crc32 } from 'node:zlib';
+import type { TableSize } from '../../../include/kvstore.ts';
 import type { SnapshotMeta } from '../../../include/node.ts';
 import {
   CloseReason,
@@ -16,7 +17,12 @@ import {
   type SnapshotTotals,
 } from '../../../include/rpc.ts';
 import { messageOf } from '../../base/errors.ts';
-import { decodeSnapshotBegin, decodeSnapshotEnd, writeSnapshotReply } from '../codecs/snapshot.ts';
+import {
+  decodeSnapshotBegin,
+  decodeSnapshotEnd,
+  decodeSnapshotSizes,
+  writeSnapshotReply,
+} from '../codecs/snapshot.ts';
 import type { Connection } from '../connections/connection.ts';
 import { malformed } from '../frames/body-reader.ts';
 
@@ -26,6 +32,8 @@ import { malformed } from '../frames/body-reader.ts';
  */
 export type SnapshotReceiver = {
   readonly onBegin: (meta: SnapshotMeta) => void | Promise<void>;
+  /** Called at most once, before the first chunk. A sender of an earlier release omits it. */
+  readonly onSizes?: (sizes: readonly TableSize[]) => void;
   /** The receiver may retain the chunk; it is never modified. */
   readonly onChunk: (chunk: Buffer) => void | Promise<void>;
   /** All chunks arrived intact. The sender gets its reply once this call has settled. */
@@ -52,6 +60,7 @@ class IncomingStream {
   #stage: Stage = Stage.Begin;
   #bytes = 0;
   #checksum = 0;
+  #maySendSizes = false;
 
   constructor(connection: Connection, receiver: SnapshotReceiver) {
     this.#connection = connection;
@@ -59,10 +68,15 @@ class IncomingStream {
   }
 
   take(type: number, id: number, buffer: Buffer, start: number, end: number): void {
+    const maySendSizes = this.#maySendSizes;
+    this.#maySendSizes = type === FrameType.SnapshotBegin;
     if (type === FrameType.SnapshotBegin && this.#stage === Stage.Begin) {
       const meta = decodeSnapshotBegin(buffer, start, end);
       this.#stage = Stage.Chunks;
       this.#run(() => this.#receiver.onBegin(meta));
+    } else if (type === FrameType.SnapshotSizes && maySendSizes) {
+      const sizes = decodeSnapshotSizes(buffer, start, end);
+      this.#run(() => this.#receiver.onSizes?.(sizes));
     } else if (type === FrameType.SnapshotChunk && this.#stage === Stage.Chunks) {
       const chunk = buffer.subarray(start, end);
       this.#bytes += chunk.length;

@@ -8,6 +8,7 @@
  */
 
 import { crc32 } from 'node:zlib';
+import type { TableSize } from '../../../include/kvstore.ts';
 import type { NodeId, SnapshotMeta } from '../../../include/node.ts';
 import {
   CloseReason,
@@ -22,11 +23,17 @@ import {
   SNAPSHOT_QUEUED_BYTES,
   SNAPSHOT_SILENCE_MAX_MS,
   type SnapshotTotals,
+  supports,
 } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
 import { decodeError, writePing } from '../codecs/connection.ts';
-import { writeSnapshotBegin, writeSnapshotChunk, writeSnapshotEnd } from '../codecs/snapshot.ts';
+import {
+  writeSnapshotBegin,
+  writeSnapshotChunk,
+  writeSnapshotEnd,
+  writeSnapshotSizes,
+} from '../codecs/snapshot.ts';
 import type { Connection } from '../connections/connection.ts';
 import { dial, type OpenStream } from '../connections/dial.ts';
 import { CONNECTION_TICK_MS, SNAPSHOT_SENDER_LIMITS } from '../connections/limits.ts';
@@ -56,6 +63,8 @@ export type SnapshotSenderOptions = {
   /** The lowest protocol version that the receiver must support; by default, any. */
   readonly versionMin?: number;
   readonly meta: SnapshotMeta;
+  /** The size of each table, by which the receiver tells its progress. */
+  readonly sizes?: readonly TableSize[];
   /**
    * Returns the next chunk, which is copied at once, or undefined at the end. Calls never overlap.
    */
@@ -122,10 +131,13 @@ class OutgoingStream {
   }
 
   async run(): Promise<SnapshotTotals> {
-    const { meta, nextChunk } = this.#options;
+    const { meta, sizes, nextChunk, protocolVersion = PROTOCOL_VERSION } = this.#options;
     await this.#until(() => this.#isReady);
     const { writer } = this.connection;
     writeSnapshotBegin(writer, STREAM_ID, meta);
+    const version = Math.min(protocolVersion, this.connection.hello?.version ?? 0);
+    if (sizes !== undefined && supports(version, 'peer-snapshot-sizes'))
+      writeSnapshotSizes(writer, STREAM_ID, sizes);
     let bytes = 0;
     let checksum = 0;
     for (;;) {

@@ -256,6 +256,8 @@ class MemoryBase implements MapBase {
   };
   readonly recordCorruption = (what: string): StoreCorruption => this.tracker.corruption(what);
 
+  readonly tableSizes = (): readonly TableSize[] => this.snapshot().sizes;
+
   readonly size = (): StoreSize => {
     const sizeBytes = this.#load().reduce((sum, table) => sum + table.sizeBytes, 0);
     return { dbSizeBytes: sizeBytes, dbSizeInUseBytes: sizeBytes };

@@ -10,6 +10,7 @@ import type { CommandContext } from '../../line/context.ts';
 import { CommandError, ExitCode } from '../../line/errors.ts';
 import { withInterruptCleanup } from '../../line/interrupts.ts';
 import { Progress, ProgressLine, progressBar } from '../../terminal/progress-line.ts';
+import { showTask } from '../../terminal/task-progress.ts';
 import { type Destination, openDestination } from './destination.ts';
 
 /**
@@ -79,17 +80,26 @@ async function download(
   { terminal }: CommandContext,
   client: Client,
   destination: Destination,
-  options: SnapshotOptions & { readonly signal: AbortSignal },
+  options: SnapshotOptions & {
+    readonly signal: AbortSignal;
+    readonly format?: { readonly databaseBytes: number };
+  },
 ): Promise<void> {
   const { dbSizeInUseBytes } = await unlessAborted(options.signal, client.status());
   const line = new ProgressLine(terminal);
-  const progress = new Progress(line);
+  let progress: Progress | undefined;
   let doneBytes = 0;
-  const saved = await client.snapshot(async (piece) => {
+  // The first piece of an etcd database follows a pass that measures it.
+  const stopShowing = showTask(client, terminal, 'backup');
+  const write = async (piece: Buffer): Promise<void> => {
+    stopShowing();
+    progress ??= new Progress(line);
     await destination.write(piece);
     doneBytes += piece.length;
-    progress.show(doneBytes, Math.max(dbSizeInUseBytes, doneBytes), formatByteSize);
-  }, options);
+    const sizeBytes = options.format?.databaseBytes ?? dbSizeInUseBytes;
+    progress.show(doneBytes, Math.max(sizeBytes, doneBytes), formatByteSize);
+  };
+  const saved = await client.snapshot(write, options).finally(stopShowing);
   const { revision, nodeId, sizeBytes } = saved;
   line.show(`${progressBar(sizeBytes, sizeBytes)}, revision ${revision} of node ${nodeId}`);
   line.end();

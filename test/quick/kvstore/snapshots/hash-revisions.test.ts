@@ -134,3 +134,21 @@ t.test('a hash waits for the sweep, as a physical compaction does', async (t) =>
   while (store.compactStep());
   t.notOk(store.isCompactionAwaited());
 });
+
+t.test('a hash outlasts compactions that have removed nothing yet', async (t) => {
+  const store = await openStore(createMemoryLocation(), STEPPED_LIMITS);
+  fill(store, 13);
+  const expected = hash(store);
+  await store.flush();
+  const begun = store.beginHash(0);
+  const parts = [];
+  let result = begun.step();
+  for (; result === undefined; result = begun.step()) {
+    const { doneBytes, totalBytes } = begun.progress();
+    parts.push(doneBytes / totalBytes);
+    applyPut(store, 'k1', 'later');
+    compact(store, store.revision());
+  }
+  t.strictSame(result, expected);
+  t.ok(parts.length > 2 && parts[0] < 0.5 && parts.at(-1) > 0.8, `progress: ${parts}`);
+});

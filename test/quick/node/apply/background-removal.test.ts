@@ -2,6 +2,7 @@
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import t from 'tap';
+import { NO_LOG } from '../../../../include/log.ts';
 import type { Store } from '../../../../src/kvstore/store.ts';
 import { BackgroundRemoval } from '../../../../src/node/apply/background-removal.ts';
 import { Throttle } from '../../../../src/node/maintenance/throttle.ts';
@@ -16,6 +17,7 @@ function createRemoval() {
     mayRemove: true,
     revision: 1,
     isAwaited: false,
+    isHashing: false,
     steps: [] as string[],
     /** Completes the pending read. */
     arrive: undefined as (() => void) | undefined,
@@ -30,6 +32,7 @@ function createRemoval() {
     revision: () => state.revision,
     isCompactionAwaited: () => state.isAwaited,
     isHalted: () => false,
+    sweptBytes: () => 1_000 * state.steps.length,
     readAhead: () => {
       if (state.isRead) return undefined;
       return new Promise<void>((resolve) => {
@@ -40,11 +43,13 @@ function createRemoval() {
       });
     },
   } as unknown as Store;
+  const metrics = new NodeMetrics();
   const removal = new BackgroundRemoval({
     store,
     clock,
     throttle: new Throttle(clock, () => 0),
-    metrics: new NodeMetrics(),
+    metrics,
+    isHashing: () => state.isHashing,
     isOpen: () => true,
     mayRemove: () => state.mayRemove,
     deleteStep: () => {
@@ -73,7 +78,7 @@ function createRemoval() {
     }
     return state.steps.length;
   };
-  return { state, removal, clock, sweep };
+  return { state, removal, clock, metrics, sweep };
 }
 
 /** Waits while steps run back to back. */
@@ -160,4 +165,28 @@ t.test('a compaction that a client waits for is not paced', async (t) => {
   const { state, sweep } = beginBesideWrites();
   state.isAwaited = true;
   t.equal(await sweep(), 120);
+});
+
+t.test('a compaction waits for a hash check, unless a client waits for it', async (t) => {
+  const { state, sweep } = createRemoval();
+  Object.assign(state, { compactions: 2, isHashing: true });
+  t.equal(await sweep(), 0);
+  state.isHashing = false;
+  t.equal(await sweep(), 2);
+  Object.assign(state, { compactions: 2, isHashing: true, isAwaited: true });
+  t.equal(await sweep(), 4);
+});
+
+t.test('a compaction that a client waits for reports its progress', async (t) => {
+  const { state, removal, metrics } = createRemoval();
+  const lines = [];
+  const log = { ...NO_LOG, info: (_event, fields) => lines.push(fields) };
+  Object.assign(state, { compactions: 4, isRead: true });
+  removal.run();
+  await settle();
+  for (const nowMs of [0, 10_000]) metrics.tasks.tick(nowMs, log);
+  t.strictSame(lines, []);
+  state.isAwaited = true;
+  for (const nowMs of [20_000, 30_000]) metrics.tasks.tick(nowMs, log);
+  t.strictSame(lines, [{ task: 'compaction', doneBytes: 1_000, totalBytes: 4_000 }]);
 });

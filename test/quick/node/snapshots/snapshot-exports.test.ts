@@ -41,6 +41,7 @@ function createExports(chunkMs = 0, sizeBytes = 1_000) {
     size: () => file,
     exportSnapshot: async () => {
       if (state.isFlushFailing) throw new Error('disk full');
+      let doneBytes = 0;
       const reader: SnapshotReader = {
         applied: APPLIED,
         revision: 7,
@@ -48,8 +49,10 @@ function createExports(chunkMs = 0, sizeBytes = 1_000) {
         readAhead: () => undefined,
         next: () => {
           clock.advance(chunkMs);
+          doneBytes += 1_000;
           return Buffer.alloc(1_000);
         },
+        progress: () => ({ doneBytes, totalBytes: sizeBytes }),
         rewind: () => {},
         close: () => {
           state.closedCount += 1;

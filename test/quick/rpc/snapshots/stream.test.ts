@@ -35,6 +35,8 @@ const META: SnapshotMeta = {
   configuration: { voters: [1, 2, 3], outgoing: [1, 2], learners: [4] },
 };
 
+const SIZES = [{ pairCount: 3, sizeBytes: 4_096 }];
+
 const HELLO = {
   version: PROTOCOL_VERSION,
   role: ConnectionRole.Snapshot,
@@ -80,6 +82,7 @@ function send(
     signal?: AbortSignal;
     peerId?: number;
     openStream?: OpenStream;
+    protocolVersion?: number;
   } = {},
 ): Promise<SnapshotTotals> {
   const clock = options.clock ?? new ManualClock();
@@ -93,6 +96,8 @@ function send(
       clock,
       flushQueue: new FlushQueue(clock),
       meta: META,
+      sizes: SIZES,
+      protocolVersion: options.protocolVersion,
       nextChunk: next,
       ...(options.openStream === undefined ? {} : { openStream: options.openStream }),
     },
@@ -119,6 +124,15 @@ t.test('a snapshot arrives as it was sent, whatever the size of its chunks', asy
     sizes.reduce((sum, size) => sum + size),
   );
   t.strictSame(received.failures, []);
+});
+
+t.test('the sizes of the tables are sent since version 12', async (t) => {
+  const sizes = [];
+  const { server } = await startReceiver(t, { onSizes: (each) => void sizes.push(each) });
+  await send(server.port, listOf([]), { protocolVersion: 11 });
+  t.strictSame(sizes, []);
+  await send(server.port, listOf([]));
+  t.strictSame(sizes, [SIZES]);
 });
 
 t.test('a snapshot without chunks is delivered', async (t) => {
