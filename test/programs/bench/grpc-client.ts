@@ -6,6 +6,17 @@ import { prefixEnd } from '../../../src/client/requests/key-requests.ts';
 /** Replaces the client's circuit breaker, so that every request reaches the member. */
 const NO_RETRIES = { execute: async (call) => call({}) };
 
+/**
+ * Hides the class of an error from the client. After an unavailable member, it would close its
+ * channel, and so fail other requests that the member never received.
+ */
+const KEEPS_CHANNEL = {
+  execute: (call) =>
+    NO_RETRIES.execute(call).catch((cause) => {
+      throw new Error(`request failed: ${cause.message}`, { cause });
+    }),
+};
+
 /** With the defaults, a list would wait for HTTP/2's window, or exceed the limit of 4 MiB. */
 const GRPC_OPTIONS = {
   'grpc.max_receive_message_length': -1,
@@ -14,7 +25,7 @@ const GRPC_OPTIONS = {
 
 /** Returns a client of one member. It sends each request once. */
 export function createClient(url: string, options: Partial<IOptions> = {}): Etcd3 {
-  const faultHandling = { global: NO_RETRIES, host: () => NO_RETRIES };
+  const faultHandling = { global: NO_RETRIES, host: () => KEEPS_CHANNEL };
   return new Etcd3({ hosts: url, faultHandling, grpcOptions: GRPC_OPTIONS, ...options });
 }
 
