@@ -1,7 +1,7 @@
 /**
  * Keeps the pages ahead of an ascending pass over a table in memory, so that the pass does not
- * block the event loop on the disk. Hashes, snapshots, defragmentation, compaction, the scrub and
- * counts all use it. It changes no result, and a pass may also go on without waiting for it.
+ * block the event loop on the disk. Hashes, snapshots, defragmentation, compaction and the scrub
+ * all use it. It changes no result, and a pass may also go on without waiting for it.
  *
  *   position --- window --- window --- (window being fetched)
  *

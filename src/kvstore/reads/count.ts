@@ -9,20 +9,21 @@
  *   parts      [a, f) as of 7    [f, p) as of 7    [p, z) as of 9
  *   changes    revisions 5 to 9 for a count as of 4: each key once, against its own part
  *
+ * A count fetches nothing ahead: parsing the leaves for that costs far more than counting them.
+ *
  * If too much has changed, or a deletion in progress is newer than the revision, every key is
  * visited. A later page counts only the keys since the previous page (count-cache.ts).
  */
 
-import { type ScanBounds, Table } from '../../../include/kvstore.ts';
+import { type PartialCount, type ScanBounds, Table } from '../../../include/kvstore.ts';
 import { countBefore } from '../../base/bisect.ts';
-import { isEmptyRange } from '../map/pair-cursor.ts';
-import { ReadAhead } from '../map/read-ahead.ts';
+import { ALL_PAIRS, isEmptyRange } from '../map/pair-cursor.ts';
 import { encodeRevisionKey } from '../records/key.ts';
 import { storedKey } from '../records/revision.ts';
 import type { StoreState } from '../state/store-state.ts';
 import { asOf } from './candidate.ts';
 import { countLive } from './live-keys.ts';
-import { type StepBudget, type Steps, spendBytes, yieldIfSpent, yieldInPass } from './steps.ts';
+import { type StepBudget, type Steps, spendBytes, yieldIfSpent } from './steps.ts';
 import { walkKeys } from './visit-keys.ts';
 
 /** Counting this many keys takes as long as visiting one. */
@@ -122,26 +123,45 @@ function* countParts(
   let count = 0;
   for (const { from: start, to } of ranges) {
     let from: Buffer | undefined = start;
-    let ahead: ReadAhead | undefined;
     while (from !== undefined) {
       const state = budget.state();
       if (hasChangedMuch(state, revision)) return undefined;
       const left = { from, to, reverse: false };
-      const part = countLive(state, left, COUNTS_PER_VISIT * budget.visitsLeft);
+      const countMax = COUNTS_PER_VISIT * budget.visitsLeft;
+      let part = countLive(state, left, countMax);
+      if (part.rest !== undefined && from === start)
+        part = countByOthers(state, left, countMax) ?? part;
       count += part.count;
       parts.push({ from, to: part.rest ?? to, revision: state.revision });
       from = part.rest;
       budget.visitsLeft -= 1 + part.count / COUNTS_PER_VISIT;
-      if (from === undefined) break;
-      budget.visitsLeft = 0;
-      ahead ??= new ReadAhead(state.map);
-      yield* yieldInPass(budget, ahead, Table.Keys, { from, to, reverse: false });
+      if (from !== undefined) budget.visitsLeft = 0;
+      yield* yieldIfSpent(budget);
     }
-    yield* yieldIfSpent(budget);
   }
   if (parts.length === 0) return 0;
   const change = yield* countChanges(budget, revision, parts);
   return change === undefined ? undefined : count + change;
+}
+
+/** Counts a range that holds nearly all keys, by subtracting up to about `countMax` others. */
+function countByOthers(
+  state: StoreState,
+  { from, to }: ScanBounds,
+  countMax: number,
+): PartialCount | undefined {
+  if (state.deletions.length > 0) return undefined;
+  const others = [
+    { ...ALL_PAIRS, to: from },
+    ...(to === undefined ? [] : [{ ...ALL_PAIRS, from: to }]),
+  ];
+  let count = state.keyCount;
+  for (const bounds of others) {
+    const other = state.map.countSome(Table.Keys, bounds, countMax / 2);
+    if (other.rest !== undefined) return undefined;
+    count -= other.count;
+  }
+  return { count, rest: undefined };
 }
 
 function hasChangedMuch(state: StoreState, revision: number): boolean {

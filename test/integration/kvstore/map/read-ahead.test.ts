@@ -81,21 +81,6 @@ for (const home of HOMES) {
     }
   });
 
-  t.test(`${home.name}: a large count waits for its pages`, async (t) => {
-    const { store, fetches } = await openCold(await home.create(t));
-    for (let slot = 0; slot < 20_000; slot += 1) {
-      store.put(putOf(`k${slot}`, ''));
-      account(store);
-    }
-    await store.flush();
-    const reading = store.beginRange(rangeOf('k', 'l', { countOnly: true }));
-    t.ok(reading.fetching() !== undefined && fetches.begun > 0);
-    let result: unknown;
-    for (; result === undefined; result = reading.step()) await reading.fetching();
-    t.match(result, { count: 20_000 });
-    await store.close();
-  });
-
   t.test(`${home.name}: a hash, a list and a snapshot wait for their pages`, async (t) => {
     const { store, fetches } = await openCold(await home.create(t));
     const plain = await openStore(await home.create(t));

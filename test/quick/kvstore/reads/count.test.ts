@@ -40,10 +40,21 @@ t.test('a later page does not visit the remaining keys, even after many changes'
 
 t.test('a later page does not visit the remaining keys at the newest revision', async (t) => {
   const store = await createFilled();
+  for (let number = 0; number < KEYS; number += 1) store.put(putOf(`other${number}`, 'v'));
   store.setApplied({ index: 1, term: 1 });
   const [first, later] = [page(store, 0, KEYS, 0), page(store, 10, KEYS, 0)];
   t.strictSame([first.count, later.count], [KEYS, KEYS - 10]);
   t.ok(later.turns < first.turns / 2, 'a later page takes few steps', { first, later });
+});
+
+t.test('a range with nearly all keys is counted by the others', async (t) => {
+  const store = await createFilled();
+  const revision = store.revision();
+  for (const key of [keyOf(1), keyOf(500), keyOf(999)]) store.deleteRange(deleteOf(key));
+  const [half, most] = [page(store, 250, 750, 0), page(store, 3, KEYS - 2, 0)];
+  t.strictSame([half.count, most.count], [499, KEYS - 6]);
+  t.ok(most.turns < half.turns, 'in fewer steps', { half, most });
+  t.equal(page(store, 3, KEYS - 2, revision).count, KEYS - 5, 'also at an earlier revision');
 });
 
 t.test('a transaction counts its own changes each time', async (t) => {
