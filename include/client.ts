@@ -245,8 +245,8 @@ export type SnapshotFormat = {
   /** Bytes of the file produced so far. */
   readonly sizeBytes: number;
   /**
-   * If defined, it receives the same chunks as `chunk` does, before `begin`. A node before release
-   * 0.9 sends no such preview.
+   * If defined, it receives the same chunks as `chunk` does, before `begin`. Both then lack the
+   * indexes of the keys. A node before release 0.9 sends no such preview.
    */
   readonly preview?: (clusterId: bigint, bytes: Buffer) => void;
   /** @param sizes the size of each table; empty if the node does not report sizes */

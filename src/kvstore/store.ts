@@ -30,7 +30,7 @@ import { leaseStages, readStages, runStages } from './prefetch.ts';
 import { countLeasesWithin } from './reads/lease-batch.ts';
 import { hashState } from './snapshots/hash.ts';
 import { SnapshotImport } from './snapshots/import.ts';
-import { SnapshotStream } from './snapshots/stream.ts';
+import { INDEX_TABLES, SnapshotStream } from './snapshots/stream.ts';
 import { findLease, visitLeases } from './state/lease-table.ts';
 import { CHANGED_SESSIONS_MAX, saveSessions } from './state/session-table.ts';
 import {
@@ -136,7 +136,7 @@ export async function openStore(location: StoreLocation, limits = STORE_LIMITS):
       store.flushIfDue(nowMs, dueBytes, dueMs),
     flush: () => store.flush(),
     unflushedBytes: () => store.state.map.unflushedBytes(),
-    exportSnapshot: (waitFor) => store.exportSnapshot(waitFor),
+    exportSnapshot: (waitFor, omitsIndexes) => store.exportSnapshot(waitFor, omitsIndexes),
     importSnapshot: () => store.importSnapshot(),
     installSnapshot: () => store.installSnapshot(),
     ...fileOperations(store),
@@ -291,7 +291,10 @@ class OpenStore {
     return this.#beginFlush(() => this.state.map.flush());
   }
 
-  async exportSnapshot(waitFor?: () => Promise<void> | undefined): Promise<SnapshotReader> {
+  async exportSnapshot(
+    waitFor?: () => Promise<void> | undefined,
+    omitsIndexes = false,
+  ): Promise<SnapshotReader> {
     for (;;) {
       const pending = this.#flushing ?? waitFor?.();
       if (pending === undefined) break;
@@ -305,7 +308,7 @@ class OpenStore {
     });
     const [view] = views;
     if (view === undefined) throw this.state.map.corruption();
-    const stream = new SnapshotStream(view);
+    const stream = new SnapshotStream(view, omitsIndexes ? INDEX_TABLES : []);
     const ahead = new ReadAhead(this.state.map);
     this.#exports.add(stream);
     return {

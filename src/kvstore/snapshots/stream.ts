@@ -45,9 +45,13 @@ export const SNAPSHOT_TABLES: readonly Table[] = Object.values(Table).filter(
   (table) => table !== Table.LongKeys,
 );
 
+/** The tables that only lead to revisions. A conversion to another format does not need them. */
+export const INDEX_TABLES: readonly Table[] = [Table.Keys, Table.Tombstones, Table.LeaseKeys];
+
 /** Encodes a map snapshot into chunks, on demand. */
 export class SnapshotStream {
   readonly #view: ByteMapSnapshot;
+  readonly #omitted: readonly Table[];
   #table = 0;
   /** The key at which the scan of the current table resumes. */
   #from = ALL_PAIRS.from;
@@ -58,8 +62,10 @@ export class SnapshotStream {
   #isEnded = false;
   #isClosed = false;
 
-  constructor(view: ByteMapSnapshot) {
+  /** @param omitted tables that are sent as empty */
+  constructor(view: ByteMapSnapshot, omitted: readonly Table[] = []) {
     this.#view = view;
+    this.#omitted = omitted;
   }
 
   /**
@@ -83,7 +89,8 @@ export class SnapshotStream {
 
   /** Returns how much `next` has read. */
   progress(): PassProgress {
-    return progressOf(this.#view.sizes, this.#pairCount);
+    const sizes = this.#view.sizes.filter((_, table) => !this.#omitted.includes(table as Table));
+    return progressOf(sizes, this.#pairCount);
   }
 
   /** Starts again at the first chunk. */
@@ -136,7 +143,8 @@ export class SnapshotStream {
       return false;
     });
     if (isTableEnd) {
-      this.#table += 1;
+      do this.#table += 1;
+      while (this.#omitted.includes(this.#tableNow()));
       this.#from = ALL_PAIRS.from;
     }
     return used;

@@ -88,10 +88,11 @@ export class SnapshotExports {
   }
 
   /** Opens a view of the state. The store flushes first: a flush that fails is fatal here too. */
-  async open(limits: ViewLimits): Promise<SnapshotView> {
+  async open(limits: ViewLimits, omitsIndexes = false): Promise<SnapshotView> {
     const { store, isOpen, onFatal } = this.#options;
     try {
-      return this.#views.add(await store.exportSnapshot(() => this.#awaitDeletions()), limits);
+      const reader = await store.exportSnapshot(() => this.#awaitDeletions(), omitsIndexes);
+      return this.#views.add(reader, limits);
     } catch (cause) {
       if (isOpen() && !(cause instanceof StoreCorruption)) onFatal(cause);
       throw cause;
@@ -101,7 +102,7 @@ export class SnapshotExports {
   /**
    * Streams the state to a client.
    *
-   * @param hasPreview send the same chunks twice, before and after the sizes
+   * @param hasPreview for a conversion: send the chunks before the sizes too, and omit the indexes
    * @throws KvorumError (as rejection) TooManyRequests, and SnapshotFailed when the store was
    * replaced meanwhile or its file grew too far
    */
@@ -117,7 +118,7 @@ export class SnapshotExports {
       await this.#options.pressure.runLargeTask(async () => {
         if (sink.isClosed()) return;
         if (!this.#options.isOpen()) throw storeClosed();
-        const reader = await this.open(BACKUP_LIMITS);
+        const reader = await this.open(BACKUP_LIMITS, hasPreview);
         await this.#send(reader, sink, hasPreview).finally(() => reader.close());
       });
     } finally {

@@ -47,7 +47,7 @@ export async function savedFor(
 ): Promise<Buffer> {
   const pieces: Buffer[] = [];
   await saveDatabase(clock, memberIdOf, async (format) => {
-    const reader = await store.exportSnapshot();
+    const reader = await store.exportSnapshot(undefined, hasPreview);
     try {
       for (let chunk = reader.next(); hasPreview && chunk !== undefined; chunk = reader.next())
         format.preview(9n, chunk);
