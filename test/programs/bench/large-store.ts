@@ -48,7 +48,7 @@ const PAGE_COUNT = 20;
 const LISTED_NAMESPACES = 10;
 
 /** Disk space per key for a store and one copy: a snapshot, a learner or a defragmentation. */
-const DISK_BYTES_PER_KEY = { new: 10_500, updated: 13_000, etcd: 25_000 };
+const DISK_BYTES_PER_KEY = { new: 10_500, updated: 16_000, etcd: 25_000 };
 
 /** Disk space for the WALs and kvorum's reserve. */
 const DISK_BYTES_FIXED = 4e9;
