@@ -61,7 +61,9 @@ const LAST_MEMBER = /^kvorum (dev|serve --id 2 (?!.*--force-new-cluster))/;
 /** Matches the README's first command after its failover, which needs an etcd with one key. */
 const MOVE_FROM_ETCD = /^etcdctl .* snapshot save data\/etcd\.db$/;
 const ETCD_URL = 'http://10.0.0.20:2379';
-const ETCD_URLS = `--listen-client-urls ${ETCD_URL} --advertise-client-urls ${ETCD_URL} --listen-peer-urls http://10.0.0.20:2380`;
+const ETCD_URLS =
+  `--listen-client-urls ${ETCD_URL} --advertise-client-urls ${ETCD_URL} ` +
+  '--listen-peer-urls http://10.0.0.20:2380';
 
 /** The steps that the pages give in prose, each with the command that it precedes. */
 const PROSE_STEPS: readonly (readonly [before: RegExp, step: string])[] = [
