@@ -2,7 +2,7 @@
 
 /** A retryable error: another cluster or an HTTP server is unreachable or has no leader. */
 export class UnavailableError extends Error {
-  override readonly name = 'RegistryTrouble';
+  override readonly name = 'UnavailableError';
 }
 
 /**
