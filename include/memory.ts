@@ -69,7 +69,10 @@ export type MemoryBudget = {
   readonly logKeptBytesMax: number;
   /** Compressed changes that wait for the backup target (BACKUP_QUEUED_BYTES_MAX). */
   readonly backupQueuedBytesMax: number;
-  /** Log entries kept on disk, which a start after a crash may read (WAL_KEPT_BYTES_MAX). */
+  /**
+   * Log entries kept on disk, which a start after a crash may read (WAL_KEPT_BYTES_MAX). A leader
+   * keeps more while a member catches up from a snapshot.
+   */
   readonly walKeptBytesMax: number;
 };
 

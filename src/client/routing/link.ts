@@ -15,7 +15,8 @@
  * listener.
  *
  * Keepalive: while requests are in flight or watches are open, the link pings the node on every
- * tick. The connection is considered lost after PEER_SILENCE_MAX_MS without a byte.
+ * tick. The connection is considered lost after PEER_SILENCE_MAX_MS without a byte, or after
+ * SNAPSHOT_SILENCE_MAX_MS if that would lose a hash or a defragmentation.
  */
 
 import { NO_NODE, type NodeId, type NodeStatus } from '../../../include/node.ts';
@@ -46,7 +47,11 @@ import { decodeReply } from '../../rpc/codecs/reply.ts';
 import { writeRequest } from '../../rpc/codecs/request.ts';
 import type { Connection } from '../../rpc/connections/connection.ts';
 import { dial, type OpenStream } from '../../rpc/connections/dial.ts';
-import { type ConnectionLimits, clientSideLimits } from '../../rpc/connections/limits.ts';
+import {
+  type ConnectionLimits,
+  clientSideLimits,
+  SNAPSHOT_TICKS_MAX,
+} from '../../rpc/connections/limits.ts';
 import type { FlushQueue } from '../../rpc/frames/flush-queue.ts';
 import type { PagePool } from '../../rpc/frames/page-pool.ts';
 import { type Call, CallState, replyTypeOf } from './call.ts';
@@ -287,7 +292,7 @@ export class Link {
     }
     if (this.inflightCount === 0 && !this.isWatched && !this.#isLoggingIn) return;
     writePing(connection.writer, 0);
-    connection.tick();
+    connection.tick(this.#table.some(isLongTask) ? SNAPSHOT_TICKS_MAX : undefined);
   }
 
   /** Closes the connection; its calls go back to the owner. */
@@ -470,6 +475,11 @@ export class Link {
     for (const call of unsent) this.#owner.onUnsent(this, call);
     for (const listener of listeners) listener.onLost();
   }
+}
+
+function isLongTask(call: LinkCall | typeof ABANDONED | undefined): boolean {
+  const type = typeof call === 'object' ? replyTypeOf(call.request) : undefined;
+  return type === FrameType.HashKv || type === FrameType.Defragment;
 }
 
 function describeEnd(reason: CloseReason, error: KvorumError | undefined): string {

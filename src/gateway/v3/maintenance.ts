@@ -4,6 +4,7 @@ import type { EtcdRelease } from '../../../include/gateway.ts';
 import type { Log } from '../../../include/log.ts';
 import { NO_NODE } from '../../../include/node.ts';
 import { ErrorCode, FrameType, type HashKvReply, KvorumError } from '../../../include/rpc.ts';
+import { DURATION_MS_MAX } from '../../base/go-duration.ts';
 import { MaintenanceService, type StatusResponse } from '../../etcd/schema/maintenance.ts';
 import type { Call } from '../calls/call.ts';
 import { memberIdOf } from '../calls/member-id.ts';
@@ -16,8 +17,11 @@ import { isMeantToVote, nodeIdOf } from './cluster.ts';
 import { downgradeInfo, handleDowngrade } from './downgrade.ts';
 import { streamSnapshot } from './snapshot.ts';
 
-/** As in etcd, only the client's deadline ends a call whose time grows with the store. */
-const NO_TIMEOUT = Number.POSITIVE_INFINITY;
+/**
+ * As in etcd, only the client's deadline ends a call whose time grows with the store. With an
+ * infinite timeout, the router would repeat the call without limit.
+ */
+const NO_TIMEOUT = DURATION_MS_MAX;
 
 /** Registers the Maintenance service. @param release the etcd release that the gateway reports */
 export function addMaintenance(

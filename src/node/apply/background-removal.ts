@@ -81,17 +81,22 @@ export class BackgroundRemoval {
   }
 
   #hasWork(): boolean {
-    const { store, clock, isHashing } = this.#options;
+    const { store, clock } = this.#options;
     if (store.deletions.count() > 0) return true;
-    if (store.isSweepHeld()) return false;
+    if (store.isSweepHeld() || this.#yieldsToHash()) return false;
     if (this.#isReadingAhead || store.compactedPhysically() >= store.compactRevision())
       return false;
-    return store.isCompactionAwaited() || (!isHashing() && this.#pacer.isDue(clock.nowMs()));
+    return store.isCompactionAwaited() || this.#pacer.isDue(clock.nowMs());
+  }
+
+  #yieldsToHash(): boolean {
+    const { store, isHashing } = this.#options;
+    return isHashing() && !store.isCompactionAwaited();
   }
 
   #compact(): boolean {
     const { store, onFatal } = this.#options;
-    if (this.#isReadingAhead) return false;
+    if (this.#isReadingAhead || this.#yieldsToHash()) return false;
     const reading = store.readAhead();
     if (reading === undefined) return this.#compactStep();
     this.#isReadingAhead = true;

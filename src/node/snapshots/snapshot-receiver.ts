@@ -40,6 +40,7 @@ export class IncomingSnapshots {
   readonly #member: ReceivingMember;
   #current: object | undefined;
   #writer: SnapshotWriter | undefined;
+  #endTask: () => void = () => {};
 
   constructor(member: ReceivingMember) {
     this.#member = member;
@@ -50,10 +51,8 @@ export class IncomingSnapshots {
     const stream = {};
     const { log, clock, metrics } = this.#member.options;
     let ended: SnapshotEnded = () => {};
-    let endTask = (): void => {};
     const onFailed = (error: unknown): void => {
       ended(false);
-      endTask();
       if (this.#current !== stream) return;
       const writer = this.#writer;
       this.#end();
@@ -69,6 +68,7 @@ export class IncomingSnapshots {
         }
         this.#checkLeader(from);
         log.info('receiving a snapshot', { from, index: meta.index, term: meta.term });
+        this.#endTask();
         this.#current = stream;
         this.#member.snapshotWait.begin(from);
         ended = metrics.snapshotsReceived.begin(from, clock);
@@ -80,7 +80,7 @@ export class IncomingSnapshots {
       },
       onSizes: (sizes) => {
         const writer = this.#writerOf(stream);
-        endTask = metrics.tasks.begin('snapshot-receive', () => writer.progress(sizes));
+        this.#endTask = metrics.tasks.begin('snapshot-receive', () => writer.progress(sizes));
       },
       onChunk: (chunk) => this.#writerOf(stream).write(chunk),
       onEnd: async ({ bytes }) => {
@@ -90,7 +90,6 @@ export class IncomingSnapshots {
             onFailed(cause);
             throw cause;
           });
-        endTask();
         this.#writerOf(stream);
         this.#end();
         this.#checkLeader(from);
@@ -115,6 +114,7 @@ export class IncomingSnapshots {
   }
 
   #end(): void {
+    this.#endTask();
     this.#current = undefined;
     this.#writer = undefined;
     this.#member.isRepairing = false;

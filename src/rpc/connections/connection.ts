@@ -243,7 +243,7 @@ export class Connection {
    * Counts one tick, and disconnects a connection that has been stalled or silent for too many. It
    * counts ticks rather than time, so that a process that was suspended does not blame its peers.
    */
-  tick(): void {
+  tick(silenceTicksMax: number = this.#limits.silenceTicksMax): void {
     if (this.#isClosed) return;
     if (this.#batchBytes > 0) {
       this.stalledTicks += 1;
@@ -258,7 +258,7 @@ export class Connection {
       return;
     }
     this.#silentTicks += 1;
-    if (this.#silentTicks < this.#limits.silenceTicksMax) return;
+    if (this.#silentTicks < silenceTicksMax) return;
     const detail = `no data received from ${this.remote} for ${this.#silentTicks} ticks`;
     this.close(CloseReason.Silence, new KvorumError(ErrorCode.ConnectionLost, detail));
   }

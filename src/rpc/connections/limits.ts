@@ -109,7 +109,8 @@ export function peerLimits({
 /** A node's limits on a peer, with default flags. */
 export const PEER_LIMITS: ConnectionLimits = peerLimits(LIMITS);
 
-const SNAPSHOT_TICKS_MAX = SNAPSHOT_SILENCE_MAX_MS / CONNECTION_TICK_MS;
+/** Ticks without progress that end a snapshot, or another pass over a whole store. */
+export const SNAPSHOT_TICKS_MAX = SNAPSHOT_SILENCE_MAX_MS / CONNECTION_TICK_MS;
 
 /** The limits of a snapshot's sender. The receiver is silent until the end of the stream. */
 export const SNAPSHOT_SENDER_LIMITS: ConnectionLimits = {

@@ -10,6 +10,8 @@ import {
   startFakeNode,
   unusedPort,
 } from '../../../support/client/fake-node.ts';
+import { ManualClock } from '../../../support/rpc/manual-clock.ts';
+import { nextTick, until } from '../../../support/wait.ts';
 
 t.test('reads and writes skip an unreachable endpoint', async (t) => {
   const port = await unusedPort();
@@ -173,6 +175,26 @@ t.test('reads fail over from a node that stops responding', async (t) => {
   t.equal((await client.range('a')).nodeId, 1);
   await client.status();
 });
+
+for (const method of ['hashKv', 'defragment']) {
+  t.test(`${method} outlasts a stall of its node, but not a minute of silence`, async (t) => {
+    const node = await startFakeNode(0, () => {});
+    const clock = new ManualClock();
+    const client = connectTo(t, [node], {}, { clock });
+    let failure: unknown;
+    client[method]({ endpoint: node.endpoint, timeoutMs: 600_000 }).catch((error) => {
+      failure = error;
+    });
+    await until(() => node.requests.length > 0);
+    node.freeze();
+    clock.advance(30_000);
+    await nextTick();
+    t.equal(failure, undefined);
+    clock.advance(90_000);
+    await until(() => failure !== undefined);
+    t.match(failure, { message: /no data received/ });
+  });
+}
 
 t.test('a request for a specific endpoint never fails over', async (t) => {
   const port = await unusedPort();

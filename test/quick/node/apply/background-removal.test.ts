@@ -171,6 +171,9 @@ t.test('a compaction waits for a hash check, unless a client waits for it', asyn
   const { state, sweep } = createRemoval();
   Object.assign(state, { compactions: 2, isHashing: true });
   t.equal(await sweep(), 0);
+  Object.assign(state, { deletions: 1, isRead: true });
+  await sweep();
+  t.strictSame(state.steps.splice(0), ['delete'], 'also after the last step of a deletion');
   state.isHashing = false;
   t.equal(await sweep(), 2);
   Object.assign(state, { compactions: 2, isHashing: true, isAwaited: true });
