@@ -3,6 +3,7 @@
  * include/kvstore.ts.
  */
 
+import type { PassProgress } from './progress.ts';
 import type { StoreCorruption } from './store-corruption.ts';
 
 /** Sizes of the store's file. */
@@ -227,9 +228,6 @@ export type StoreLocation = {
 
 /** The size of a table. `sizeBytes` is at least the total size of its keys and values. */
 export type TableSize = { readonly pairCount: number; readonly sizeBytes: number };
-
-/** How far a pass over the store has got, in bytes of the store. Both are estimates. */
-export type PassProgress = { readonly doneBytes: number; readonly totalBytes: number };
 
 /** A point-in-time view of a ByteMap. */
 export type ByteMapSnapshot = {

@@ -3,8 +3,8 @@
  * include/kvstore.ts.
  */
 
-import type { PassProgress } from './byte-map.ts';
 import type { ErrorCode } from './error-codes.ts';
+import type { PassProgress } from './progress.ts';
 
 /**
  * Default maximum bytes of a replicated request, key and value included (--max-request-bytes). A

@@ -10,7 +10,6 @@ import type { Alarm, AlarmRequest, AlarmResult } from './alarms.ts';
 import type { Auth, AuthResult, KeySpan } from './auth.ts';
 import type {
   DefragmentControl,
-  PassProgress,
   ScrubPosition,
   ScrubStep,
   StoreSize,
@@ -44,6 +43,7 @@ import type {
   LeaseRevokeRequest,
   LeaseRevokeResult,
 } from './lease.ts';
+import type { PassProgress } from './progress.ts';
 import type { Quotas } from './quotas.ts';
 import type { Configuration, LogIndex, Term } from './raft.ts';
 import type { TimesRequest, TimesResult } from './revision-times.ts';
@@ -69,6 +69,7 @@ export * from './deletion.ts';
 export * from './downgrade.ts';
 export * from './key-values.ts';
 export * from './lease.ts';
+export * from './progress.ts';
 export * from './quotas.ts';
 export * from './revision-times.ts';
 export * from './session.ts';

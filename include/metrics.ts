@@ -109,6 +109,8 @@ export type TaskKind =
   | 'snapshot-receive'
   | 'snapshot-send';
 
-/** The metrics with the bytes that each kind of task has done, and has to do in all. */
+/** The metric with the bytes that each kind of task has done. */
 export const TASK_DONE_METRIC = 'kvorum_task_done_bytes';
+
+/** The metric with the bytes that each kind of task has to do in all. */
 export const TASK_TOTAL_METRIC = 'kvorum_task_size_bytes';

@@ -144,9 +144,7 @@ export function printClusterStatus(
   if (rows.some(({ isCopy }) => isCopy)) output(COPY_NOTICE);
   if (backup !== undefined) output(describeBackup(backup));
   const advice = [
-    ...rows.flatMap(({ id = 0, tasks = [] }) =>
-      tasks.map((task) => `In progress: node ${hexId(id)}: ${describeTask(task)}`),
-    ),
+    ...rows.flatMap(progressLines),
     ...explainNodes(rows, 'Waiting', ({ wait }) => wait),
     ...explainNodes(rows, 'Warning', ({ outdatedBootstrapList }) => outdatedBootstrapList),
     hasConflict ? undefined : nextStep(nodes),
@@ -169,6 +167,10 @@ function explainNodes(
 
 function describeExplanation(explanation: Explanation | undefined): string | undefined {
   return explanation && printable(`${explanation.reason}: ${explanation.remedy}`);
+}
+
+function progressLines({ id = 0, tasks = [] }: Row): string[] {
+  return tasks.map((task) => `In progress: node ${hexId(id)}: ${describeTask(task)}`);
 }
 
 function describeTask({ task, doneBytes, totalBytes }: TaskProgress): string {

@@ -1,6 +1,6 @@
 /**
- * Receives a snapshot stream: begin, sizes, chunks, end, handled one at a time in that order. Reading
- * pauses while a callback's promise is pending, which applies backpressure to the sender.
+ * Receives a snapshot stream: begin, sizes, chunks, end, handled one at a time in that order.
+ * Reading pauses while a callback's promise is pending, which applies backpressure to the sender.
  *
  * Invariant: after onBegin, exactly one of onEnd (complete, with a valid checksum) and onFailed is
  * called.
