@@ -9,7 +9,7 @@
  */
 
 import { execFile } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { chmodSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { bundleDependencies, bundleProgram, bundleTap } from '../support/runner/bundle.ts';
@@ -43,6 +43,8 @@ async function runAll(files: readonly string[]): Promise<FileResult[]> {
     promisify(execFile)(process.execPath, [script, ...files], { cwd: ROOT });
   mkdirSync(join(ROOT, 'build'), { recursive: true });
   const directory = mkdtempSync(join(ROOT, 'build', 'test-program-'));
+  // Some tests run the program as another user.
+  chmodSync(directory, 0o755);
   const results: FileResult[] = [];
   try {
     await bundleDependencies(directory);
