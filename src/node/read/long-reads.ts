@@ -193,6 +193,9 @@ export class LongReads {
   }
 }
 
-function isLongRead<T extends object>(begun: T | ErrorCode | LongRead<T>): begun is LongRead<T> {
+/** Returns whether a read that has begun needs more steps. */
+export function isLongRead<T extends object>(
+  begun: T | ErrorCode | LongRead<T>,
+): begun is LongRead<T> {
   return typeof begun === 'object' && 'step' in begun;
 }

@@ -45,7 +45,7 @@ import type { V2Clock } from '../leases/v2-clock.ts';
 import type { LongTasks } from '../metrics/long-tasks.ts';
 import type { FlowControl, Responder } from '../respond/responder.ts';
 import { authorize } from '../state-machine/authorize.ts';
-import type { LongReads } from './long-reads.ts';
+import { isLongRead, type LongReads } from './long-reads.ts';
 import type { Read, Round } from './read-index-queue.ts';
 
 /** What serving reads needs from the member. */
@@ -357,7 +357,7 @@ export function serveHash(
   const endTask = metrics.tasks.begin('hash', () => progress?.());
   const begin = () => {
     const begun = member.store.beginHash(revision);
-    if (typeof begun === 'object' && 'step' in begun) progress = begun.progress;
+    if (isLongRead(begun)) progress = begun.progress;
     return begun;
   };
   member.longReads.add(responder, id, begin, (result) => {
