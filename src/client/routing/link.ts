@@ -16,7 +16,8 @@
  *
  * Keepalive: while requests are in flight or watches are open, the link pings the node on every
  * tick. The connection is considered lost after PEER_SILENCE_MAX_MS without a byte, or after
- * SNAPSHOT_SILENCE_MAX_MS if that would lose a hash or a defragmentation.
+ * SNAPSHOT_SILENCE_MAX_MS if that would lose a hash or a defragmentation and nothing else on it
+ * could move to another node.
  */
 
 import { NO_NODE, type NodeId, type NodeStatus } from '../../../include/node.ts';
@@ -100,6 +101,8 @@ export type DialOptions = {
   /** How a member connects to other nodes, if not as a client. */
   readonly memberRole?: MemberRole | undefined;
   readonly dialTimeoutMs: number;
+  /** The first endpoint is this process's own node, which forwards requests if it can. */
+  readonly isLocal?: boolean;
 };
 
 /** The settings and callbacks that a link gets from its router. */
@@ -292,12 +295,19 @@ export class Link {
     }
     if (this.inflightCount === 0 && !this.isWatched && !this.#isLoggingIn) return;
     writePing(connection.writer, 0);
-    connection.tick(this.#table.some(isLongTask) ? SNAPSHOT_TICKS_MAX : undefined);
+    connection.tick(this.#outwaitsStall() ? SNAPSHOT_TICKS_MAX : undefined);
   }
 
   /** Closes the connection; its calls go back to the owner. */
   close(): void {
     this.#connection?.end();
+  }
+
+  #outwaitsStall(): boolean {
+    if (!this.#table.some(isLongTask)) return false;
+    const mayMove = (call: LinkCall | typeof ABANDONED | undefined): boolean =>
+      typeof call === 'object' && call.only !== this && !isLongTask(call);
+    return this.#owner.options.isLocal === true || !(this.isWatched || this.#table.some(mayMove));
   }
 
   /**

@@ -20,8 +20,6 @@ export type RouterOptions = DialOptions & {
   readonly discoversMembers?: boolean;
   /** Reads and watches prefer the members of this zone; see zone-preference.ts. */
   readonly zone?: string | undefined;
-  /** The first endpoint is this process's own node, which forwards requests if it can. */
-  readonly isLocal?: boolean;
   /** Wait beyond the deadline for keys that the node is reading, as etcd does; see isBeingRead. */
   readonly awaitsReads?: boolean;
   /** Give writes session sequence numbers, so that retries are deduplicated. */

@@ -196,6 +196,17 @@ for (const method of ['hashKv', 'defragment']) {
   });
 }
 
+t.test('a hash on a node that stops responding does not keep other reads there', async (t) => {
+  const [first, second] = [await startFakeNode(0, serve(0)), await startFakeNode(1, serve(1))];
+  const client = connectTo(t, [first, second], {}, { random: { below: () => 0 } });
+  await client.get('a');
+  first.freeze();
+  const hashing = client.hashKv({ endpoint: first.endpoint, timeoutMs: 600_000 });
+  const lost = t.rejects(hashing, { message: /no data received/ });
+  t.equal((await client.range('a')).nodeId, 1);
+  await lost;
+});
+
 t.test('a request for a specific endpoint never fails over', async (t) => {
   const port = await unusedPort();
   const node = await startFakeNode(0, serve(0));
