@@ -23,7 +23,7 @@ const VISIT_BYTES = 2_048;
 const LONG_VISIT_BYTES = 256;
 
 /** Visits per step while each may block the event loop for a disk read. */
-const COLD_VISITS_MAX = 32;
+export const COLD_VISITS_MAX = 32;
 
 /** A read in progress that ends with a result of type T. */
 export type Steps<T> = Generator<undefined, T, undefined>;

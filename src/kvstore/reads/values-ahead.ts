@@ -7,7 +7,7 @@ import { type ScanBounds, Table } from '../../../include/kvstore.ts';
 import { headKey } from '../records/key.ts';
 import { isWithin } from './live-keys.ts';
 import type { PairList } from './pair-list.ts';
-import { type StepBudget, type Steps, yieldFor } from './steps.ts';
+import { COLD_VISITS_MAX, type StepBudget, type Steps, yieldFor } from './steps.ts';
 
 /** The most values and bytes per fetch. */
 const VALUES_MAX = 512;
@@ -43,6 +43,8 @@ export function valuesAhead(
       map.scan(Table.Keys, rest, add, add);
       yield* yieldFor(budget, map.prefetch(Table.Revisions, heads, true));
     }
-    budget.visitsLeft = Math.min(limits.readVisitsMax, PAIR_VISITS * Math.max(1, keys.length));
+    // A list at an old revision also visits deleted keys, whose values are not fetched.
+    const visits = Math.max(COLD_VISITS_MAX, PAIR_VISITS * keys.length);
+    budget.visitsLeft = Math.min(limits.readVisitsMax, visits);
   };
 }

@@ -129,6 +129,21 @@ for (const home of HOMES) {
   });
 }
 
+t.test('a cold list of keys that were deleted since takes whole steps', async (t) => {
+  const { store } = await openCold(await HOMES[0].create(t));
+  for (let slot = 0; slot < 1_000; slot += 1) store.put(putOf(`k${slot}`, 'v'));
+  const revision = store.revision();
+  for (let slot = 0; slot < 1_000; slot += 1) store.deleteRange(deleteOf(`k${slot}`));
+  account(store);
+  await store.flush();
+  const reading = store.beginRange(rangeOf('k', 'l', { revision }));
+  let [result, stepCount] = [undefined, 0];
+  for (; result === undefined; stepCount += 1) result = reading.step();
+  t.equal(result.count, 1_000);
+  t.ok(stepCount < 250, `${stepCount} steps`);
+  await store.close();
+});
+
 t.test('after a failed fetch, the pass takes one step and then fetches again', async (t) => {
   let isFailing = true;
   const readAhead = async (_table, { from }) => (isFailing ? from : Buffer.of(from[0] + 10));
