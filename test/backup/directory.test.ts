@@ -231,10 +231,12 @@ t.test('a failure of retention shows in the status until it is cured', async (t)
 t.test("another cluster with the same id does not touch the first one's backups", async (t) => {
   const before = await list();
   fs.rmSync(join(home, 'node-0'), { recursive: true });
-  await cluster.start(0, [...flags, '--backup-keep-count=1', '--backup-allow-new-cluster']);
+  const more = ['--backup-keep-count=1', '--backup-allow-new-cluster'];
+  const node = await cluster.start(0, [...flags, ...more]);
   await new Operator(home, { KVORUM_ENDPOINTS: cluster.endpoints.join() }).succeed(
     'backup wait --command-timeout 60s',
   );
+  await node.logged('backup timelines conflict');
   const after = await list();
   t.strictSame(after.slice(0, -1), before);
   t.equal(after.at(-1).clusterId, before[0].clusterId);

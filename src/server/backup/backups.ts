@@ -97,7 +97,7 @@ export class Backups {
       target: this.#data.config.location.url,
       isActive,
       progress: isActive ? this.#progress : undefined,
-      error: isActive ? this.#currentError() : '',
+      error: isActive ? this.#uploadError() || this.#timelinesError : '',
       retentionError: isActive ? this.#retentionError : '',
       failureCount: this.#failureCount,
     };
@@ -122,10 +122,6 @@ export class Backups {
     if (isLeader) this.#logError();
   }
 
-  #currentError(): string {
-    return this.#uploadError() || this.#timelinesError;
-  }
-
   /** The thread cannot report a target that hangs, so lateness is judged here. */
   #uploadError(): string {
     if (this.#error !== '' || this.#thread === undefined) return this.#error;
@@ -134,7 +130,7 @@ export class Backups {
   }
 
   #logError(): void {
-    const reason = this.#currentError();
+    const reason = this.#uploadError();
     const nowMs = this.#clock.nowMs();
     if (reason === '') {
       if (this.#loggedMs !== undefined) this.#log.info('backup recovered', {});
@@ -181,6 +177,7 @@ export class Backups {
 
   #setError(task: BackupTask, error: string): void {
     if (task === 'timelines') {
+      if (error !== '') this.#log.error('backup timelines conflict', { reason: error });
       this.#timelinesError = error;
       return;
     }
