@@ -80,6 +80,11 @@ export class BackgroundRemoval {
     });
   }
 
+  /** Forgets the progress of the sweep, because a snapshot has replaced its store. */
+  storeReplaced(): void {
+    this.#began = undefined;
+  }
+
   #hasWork(): boolean {
     const { store, clock } = this.#options;
     if (store.deletions.count() > 0) return true;

@@ -76,6 +76,7 @@ export function createApplying(
     onStoreReplaced: (index) => {
       store.watches.storeReplaced();
       replies.snapshotInstalled();
+      removal.storeReplaced();
       invalidateCaches();
       membership.snapshotInstalled(index);
     },

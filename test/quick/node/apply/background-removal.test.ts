@@ -192,4 +192,7 @@ t.test('a compaction that a client waits for reports its progress', async (t) =>
   state.isAwaited = true;
   for (const nowMs of [20_000, 30_000]) metrics.tasks.tick(nowMs, log);
   t.strictSame(lines, [{ task: 'compaction', doneBytes: 1_000, totalBytes: 4_000 }]);
+  removal.storeReplaced();
+  for (const nowMs of [40_000, 50_000]) metrics.tasks.tick(nowMs, log);
+  t.equal(lines.length, 1, 'but not that of a store that a snapshot has replaced');
 });
