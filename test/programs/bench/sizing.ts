@@ -12,7 +12,8 @@
  * Large: the stores are written offline, and the members take that maintenance in turn. After the
  * first backup and the first maintenance, the leader is killed and loses its disk. The load lasts
  * for --minutes, but at least until that member has rejoined. Then all members lose their disks,
- * and are restored from the backup. Requests may fail only during the failover.
+ * and are restored from the backup. Requests may fail only during the failover. Backups may be late
+ * only for a cluster's first snapshot.
  *
  * --flood adds 200 writers of 100 kB values, which a member must slow down to survive.
  */
@@ -131,6 +132,8 @@ const members = [0, 1, 2].map((id) => ({
 }));
 /** Every server process so far. */
 const servers: Child[] = [];
+/** The log lines that report a backup as late because its timeline has no snapshot yet. */
+const excusedErrors = new Set<string>();
 const crash = Promise.withResolvers<string>();
 const ledger = createLedger();
 const counts = { requests: 0, flood: 0, maintenance: 0, failures: 0, failoverFailures: 0 };
@@ -273,6 +276,17 @@ function awaitBackup(): Promise<void> {
   return run([binary, 'backup', 'wait', `--timeout=${PASS_MS_MAX}ms`, endpoints, ...login]);
 }
 
+function backupErrorsOf(children: readonly Child[]): string[] {
+  const lines = children.flatMap(({ output }) => output.split('\n'));
+  return lines.filter((line) => line.includes('backup target failed'));
+}
+
+function excuseFirstSnapshot(): void {
+  for (const line of backupErrorsOf(members.map(({ child }) => child))) {
+    if (line.includes('a large snapshot is needed')) excusedErrors.add(line);
+  }
+}
+
 async function fillOffline(): Promise<void> {
   const dataDirs = members.map(({ dataDir }) => dataDir);
   const pairs = { keyCount, keyAt: objectKey, valueAt: objectValue };
@@ -369,6 +383,7 @@ async function soak(): Promise<undefined> {
   let listed = members[0];
   if (isLarge) {
     await timed('the first backup', awaitBackup);
+    excuseFirstSnapshot();
     await maintain(members[0]);
     listed = await replaceLeadersDisk();
   }
@@ -380,6 +395,7 @@ async function soak(): Promise<undefined> {
   await timed('the backup of the last writes', awaitBackup);
   await timed('the restore of all members', restoreCluster);
   await checkMembers(listed);
+  excuseFirstSnapshot();
 }
 
 setInterval(() => {
@@ -392,11 +408,12 @@ setInterval(() => {
   }
 }, 100);
 const failure = await Promise.race([soak().catch(String), crash.promise]);
-const hasBackupFailed = servers.some(({ output }) => output.includes('backup target failed'));
+const backupErrors = backupErrorsOf(servers).filter((line) => !excusedErrors.has(line));
+for (const line of backupErrors) console.log(line);
 const peaks = members.map(({ peakMib }) => peakMib).join(', ');
 const limits = `${options.size}, ${keyCount} keys, limit ${memoryMib} MiB`;
 console.log(`${limits}: peak anonymous memory ${peaks} MiB`, counts);
-const isIncomplete = !options.flood && (counts.failures > 0 || hasBackupFailed);
+const isIncomplete = !options.flood && (counts.failures > 0 || backupErrors.length > 0);
 const verdict = failure ?? (isIncomplete ? 'requests or backups failed' : undefined);
 console.log(verdict ?? 'passed');
 process.exit(verdict === undefined ? 0 : 1);
