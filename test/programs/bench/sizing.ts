@@ -278,7 +278,7 @@ function awaitBackup(): Promise<void> {
 
 function backupErrorsOf(children: readonly Child[]): string[] {
   const lines = children.flatMap(({ output }) => output.split('\n'));
-  return lines.filter((line) => line.includes('backup target failed'));
+  return lines.filter((line) => /backup (target failed|timelines conflict)/.test(line));
 }
 
 function excuseFirstSnapshot(): void {
