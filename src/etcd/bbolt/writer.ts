@@ -1,6 +1,6 @@
 /**
- * Writes a bbolt database sequentially from sorted pairs, in memory that does not grow with its
- * size.
+ * Writes a bbolt database sequentially from sorted pairs. It keeps only the first key of each
+ * page in memory, which is about a thousandth of the database.
  *
  *   meta | meta | the pages of each bucket in turn | free pages | freelist | root
  *
@@ -47,8 +47,11 @@ const TRIAL_PAGES = 2 ** 40;
 /** Zeros for the free pages that are yielded in one piece. */
 const ZEROS = Buffer.alloc(256 * PAGE_BYTES);
 
-/** A child page that a branch will refer to. */
-type Child = { readonly key: Buffer; readonly id: number };
+/**
+ * A child page that a branch will refer to. Its key is a Latin-1 string, because a small Buffer
+ * would retain a whole block of Node's shared pool.
+ */
+type Child = { readonly key: string; readonly id: number };
 
 /** Receives a piece of the file and takes ownership of it. */
 type PieceSink = (piece: Buffer) => void;
@@ -198,7 +201,7 @@ export class BoltWriter {
   }
 
   #closeLeaf(): void {
-    const key = Buffer.from(this.bytes.subarray(0, this.#keyBytes[0]!));
+    const key = this.bytes.toString('latin1', 0, this.#keyBytes[0]!);
     const page = this.#leafPage(this.#nextPage);
     this.#leaves.push({ key, id: this.#nextPage });
     this.#emit(page);
@@ -261,7 +264,7 @@ function branchPage(id: number, children: readonly Child[], usedBytes: number): 
     page.writeUInt32LE(offset - element, element);
     page.writeUInt32LE(child.key.length, element + 4);
     writeU64(page, element + 8, child.id);
-    child.key.copy(page, offset);
+    page.write(child.key, offset, 'latin1');
     offset += child.key.length;
   }
   return page;

@@ -1,7 +1,9 @@
 /** bbolt databases round-trip through the writer and reader, and corrupt ones are rejected. */
 
+import { setFlagsFromString } from 'node:v8';
 import t from 'tap';
 import { ErrorCode, KvorumError } from '../../../../include/rpc.ts';
+import { collectGarbage } from '../../../../src/base/collect-garbage.ts';
 import {
   encodeMeta,
   PageKind,
@@ -9,6 +11,7 @@ import {
   writeU64,
 } from '../../../../src/etcd/bbolt/page.ts';
 import { BoltReader } from '../../../../src/etcd/bbolt/reader.ts';
+import { createTrialWriter } from '../../../../src/etcd/bbolt/writer.ts';
 import { type Buckets, databaseOf, sourceOf } from '../../../support/etcd/memory-source.ts';
 
 const PAGE = 4_096;
@@ -57,6 +60,32 @@ for (const [name, buckets] of CONTENTS) {
     }
   });
 }
+
+t.test('a branch has the exact bytes of its keys', async (t) => {
+  const keys = [0x7f, 0x80, 0xff].map((byte) => Buffer.of(byte, 0xc3, 0, 0xfe, 1, 2, 3, 4));
+  const bytes = databaseOf({ a: keys.map((key) => [key, Buffer.alloc(70_000)]) }, 0);
+  t.ok(bytes.includes(Buffer.concat(keys)));
+});
+
+t.test('the writer does not retain the small buffers that others allocate meanwhile', async (t) => {
+  setFlagsFromString('--expose-gc');
+  const liveBytes = () => {
+    // The second collection waits until the first has freed its buffers.
+    collectGarbage();
+    collectGarbage();
+    return process.memoryUsage().arrayBuffers;
+  };
+  const writer = createTrialWriter();
+  const value = Buffer.alloc(64 * 1024);
+  const before = liveBytes();
+  for (const [key] of pairs(5_000, 0)) {
+    writer.put(key, value);
+    Buffer.allocUnsafe(4_000);
+  }
+  const keptBytes = liveBytes() - before;
+  writer.endBucket('a');
+  t.ok(keptBytes < 2_000_000, `${keptBytes} bytes are kept`);
+});
 
 function isSame(a: Buckets[string], b: Buckets[string]): boolean {
   return (
