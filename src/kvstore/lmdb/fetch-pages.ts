@@ -44,8 +44,6 @@ type Extent = { readonly first: number; count: number };
 /** Receives the pages that are only wanted in the page cache. Its contents are never used. */
 const sink: Spare<Buffer> = new Spare(() => Buffer.allocUnsafeSlow(READ_BYTES_MAX));
 
-const readInto = promisify(readv);
-
 /**
  * Fetches about `bytesMax` of a tree's records within bounds. Never rejects.
  * @returns the first key after them, which is `from` after a failure; undefined at the end
@@ -147,6 +145,8 @@ class Fetch {
 
   /** Reads extents, and the small gaps between them. Only the pages of `targets` are kept. */
   async #read(extents: Extent[], targets: ReadonlyMap<number, Buffer>): Promise<void> {
+    // Not at load time: the lab loads this module in a browser, which has no `promisify`.
+    const readInto = promisify(readv);
     this.#lastReads = merge(extents, this.#pageBytes);
     const reads = this.#lastReads.map((extent) => {
       const buffers = this.#buffersOf(extent, targets);
