@@ -5,7 +5,8 @@
  * It then gets twice as many calls. Time is the member's CPU time, so other load matters little.
  *
  * Serving a call must cost much more than receiving it. Otherwise, receiving the calls uses up most
- * of the deadline, on etcd too, and chance decides the result. A put therefore has a condition.
+ * of the deadline, on etcd too, and chance decides the result. A put therefore has a condition,
+ * and each watch has a range of its own, because equal watches share their work.
  */
 
 import { equal, ok } from 'node:assert/strict';
@@ -98,6 +99,11 @@ function conditionalPut(slot) {
   return { compare: [UNCHANGED], success: [{ request_put }] };
 }
 
+function watchOfHistory(slot) {
+  const range = { key: DATA.key, range_end: Buffer.from(`${DATA.range_end}${slot}`) };
+  return { create_request: { ...WatchCreateRequest.create(), ...range, start_revision: 1 } };
+}
+
 async function meetCondition(stage) {
   await fill(stage, 1_000, 20);
   const client = new PacedClient(stage.endpoint);
@@ -122,10 +128,7 @@ export const BURSTS = {
     capacity: 1_000,
     wantedBytes: 200_000,
     prepare: (stage) => fill(stage, 100, 2_000),
-    start: (client) =>
-      client
-        .open(WatchService.Watch)
-        .send({ create_request: { ...WatchCreateRequest.create(), ...DATA, start_revision: 1 } }),
+    start: (client, slot) => client.open(WatchService.Watch).send(watchOfHistory(slot)),
   }),
   logins: burst({
     capacity: LOGIN_COUNT,
