@@ -1,5 +1,6 @@
 /** Upgrades from the chart and the image of release 0.3, which its own Makefile builds. */
 
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import {
   exec,
@@ -19,11 +20,22 @@ import { needsHistory, ROOT } from '../../support/upgrade/releases.ts';
 const OLD_SETTINGS = `kubectl get configmap kvorum -o jsonpath='{.data}'`;
 const VERSION = 'kubectl exec kvorum-0 -- kvorum version';
 
-async function buildOldImage(directory: string): Promise<void> {
+/**
+ * Gives 0.3's chart the shutdown delay of later charts. Without it, a pod stops while the Service
+ * still sends it connections, and chance decides whether a write loses its connection.
+ */
+function addShutdownDelay(old: string): void {
+  const path = join(old, 'packaging/helm/kvorum/templates/statefulset.yaml');
+  const delay = '$1lifecycle: {preStop: {sleep: {seconds: 3}}}\n$&';
+  writeFileSync(path, readFileSync(path, 'utf8').replace(/^( +)startupProbe:/m, delay));
+}
+
+async function buildOldRelease(directory: string): Promise<void> {
   const old = join(directory, 'old');
   const archive = `git -C '${ROOT}' archive --prefix=old/ ${RELEASES['0.3'].commit}`;
   await run(`${archive} | tar -x -C '${directory}'; make -C '${old}'`);
   await buildImage(join(old, 'image'), join(old, 'target/kvorum'), old);
+  addShutdownDelay(old);
 }
 
 skipFile(needsHistory());
@@ -36,6 +48,7 @@ await runSteps(
       await startWriter();
       await expectMembers(t, THREE);
       t.match(await run(VERSION), '0.3.0');
+      t.match(await run('kubectl get pod kvorum-0 -o yaml'), 'preStop');
     },
 
     'the upgrade keeps the settings of the old pods until they are gone': async (t) => {
@@ -60,5 +73,5 @@ await runSteps(
       await expectMembers(t, THREE);
     },
   },
-  buildOldImage,
+  buildOldRelease,
 );
