@@ -1,4 +1,4 @@
-/** Upgrades from the chart and the image of release 0.3, which its own Makefile builds. */
+/** Upgrades from the image of release 0.3 and from its chart, with a shutdown delay added. */
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -30,6 +30,7 @@ function addShutdownDelay(old: string): void {
   writeFileSync(path, readFileSync(path, 'utf8').replace(/^( +)startupProbe:/m, delay));
 }
 
+/** Builds release 0.3 with its own Makefile. */
 async function buildOldRelease(directory: string): Promise<void> {
   const old = join(directory, 'old');
   const archive = `git -C '${ROOT}' archive --prefix=old/ ${RELEASES['0.3'].commit}`;
