@@ -1,5 +1,6 @@
 /** Upgrades from the image of release 0.3 and from its chart, with a shutdown delay added. */
 
+import { lookup } from 'node:dns/promises';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import {
@@ -12,7 +13,7 @@ import {
 } from '../../support/helm/release.ts';
 import { REPOSITORY, runSteps } from '../../support/helm/stage.ts';
 import { buildImage, importLayout } from '../../support/kube-node/images.ts';
-import { run } from '../../support/kube-node/processes.ts';
+import { eventually, run } from '../../support/kube-node/processes.ts';
 import { RELEASES } from '../../support/released/releases.ts';
 import { skipFile } from '../../support/requirements.ts';
 import { needsHistory, ROOT } from '../../support/upgrade/releases.ts';
@@ -37,6 +38,16 @@ async function buildOldRelease(directory: string): Promise<void> {
   await run(`${archive} | tar -x -C '${directory}'; make -C '${old}'`);
   await buildImage(join(old, 'image'), join(old, 'target/kvorum'), old);
   addShutdownDelay(old);
+}
+
+/** The Job of 0.3 calls each pod by name, and fails while DNS has a replaced pod's address. */
+async function untilDnsIsCurrent(): Promise<void> {
+  for (const ordinal of THREE.keys()) {
+    const pod = `kvorum-${ordinal}`;
+    const address = await run(`kubectl get pod ${pod} -o jsonpath='{.status.podIP}'`);
+    const host = `${pod}.kvorum-peers.default.svc.cluster.local`;
+    await eventually(host, async () => (await lookup(host)).address === address);
+  }
 }
 
 skipFile(needsHistory());
@@ -64,12 +75,14 @@ await runSteps(
 
     'a rollback returns to 0.3 after the downgrade is enabled': async (t) => {
       await exec(0, 'downgrade enable 0.3');
+      await untilDnsIsCurrent();
       await run('helm rollback kvorum 1 --wait --timeout=10m');
       await expectMembers(t, THREE);
       t.match(await run(VERSION), '0.3.0');
     },
 
     "today's chart runs with the values and the image of 0.3": async (t) => {
+      await untilDnsIsCurrent();
       await run(`${UPGRADE} --set image.tag=0.3.0 --wait --timeout=10m`);
       await expectMembers(t, THREE);
     },
