@@ -29,7 +29,7 @@ const TIMEOUT_MS = 24 * 60_000;
 /** A volume is not reused after its claim is deleted. */
 const VOLUME_COUNT = 16;
 
-const DIAGNOSE = `kubectl get pods -o wide; kubectl events --types=Warning | tail -n 10
+const DIAGNOSE = `kubectl get pods,pvc -o wide; kubectl events --types=Warning | tail -n 10
   kubectl logs -l app.kubernetes.io/name=kvorum --all-containers --prefix --ignore-errors`;
 
 /**

@@ -39,6 +39,12 @@ const COREFILE = `cluster.local {
 }
 `;
 
+/**
+ * The scheduler can miss that a pod's claim has been bound (Kubernetes' issue 93552). By default,
+ * it tries such a pod again only after five minutes, when Helm has given up.
+ */
+const RETRY_PODS = '--pod-max-in-unschedulable-pods-duration=5s';
+
 /** Writes KUBEADM_CONFIG, and points kubectl and Helm at the cluster. */
 export async function writeKubeadmConfig(etcd: LocalEtcd): Promise<void> {
   const apiVersion = 'kubeadm.k8s.io/v1beta4';
@@ -83,7 +89,7 @@ export async function startControllers(): Promise<Daemon[]> {
   const flags = ['--leader-elect=false', '--secure-port=0', `--kubeconfig=${KUBECONFIG}`];
   const daemons = [
     startComponent('kube-controller-manager', ...flags, '--use-service-account-credentials=false'),
-    startComponent('kube-scheduler', ...flags),
+    startComponent('kube-scheduler', ...flags, RETRY_PODS),
   ];
   await untilSucceeds(`kubectl wait node/${NODE_NAME} --for=condition=Ready`);
   await untilSucceeds('kubectl get serviceaccount default');
