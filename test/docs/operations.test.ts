@@ -65,6 +65,8 @@ class Stage {
   readonly #ports: ReadonlyMap<string, number>;
   /** The processes that were started. */
   #running: Child[] = [];
+  /** The servers that `member change` replaces. Each exits once its replacement has caught up. */
+  #replaced: Child[] = [];
 
   constructor(directory: string, ports: ReadonlyMap<string, number>) {
     this.#directory = directory;
@@ -86,10 +88,10 @@ class Stage {
    */
   async run(command: string, started = 'node started'): Promise<string | undefined> {
     const isServer = /^kvorum (serve|etcd) (?!--check-config)/.test(command);
-    // A data directory identifies a node.
-    const own = / --data-dir \S+/.exec(this.here(command))?.[0] ?? command;
-    const old = this.#running.filter(({ process }) => process.spawnargs.join(' ').includes(own));
+    const old = this.#startedWith(/ --data-dir \S+/.exec(command)?.[0] ?? command);
     if (isServer) await Promise.all(old.map((node) => node.stop('SIGTERM')));
+    const replacedId = / member change --add \S+ --remove (\d+)/.exec(command)?.[1];
+    if (replacedId) this.#replaced = this.#startedWith(` --data-dir /var/lib/kvorum/${replacedId}`);
     const child = new Child(['bash', '-c', `${isServer ? 'exec ' : ''}${this.here(command)}`], {
       cwd: this.#directory,
       environment: {
@@ -106,8 +108,17 @@ class Stage {
       const isAsMeant = code === (command.startsWith('diff ') ? EXIT_DIFFERENT : 0);
       if (!isAsMeant) return `${command}: ${code ?? signal}: ${child.allOutput}`;
     }
-    if (command.includes('--join')) await this.#untilReached();
+    if (!command.includes('--join')) return undefined;
+    await this.#untilReached();
+    // The next command would lose its connection if it reached a server that is about to exit.
+    await Promise.all(this.#replaced.splice(0).map(({ ended }) => ended));
     return undefined;
+  }
+
+  /** Returns the processes whose command has a text. A data directory identifies a node. */
+  #startedWith(text: string): Child[] {
+    const own = this.here(text);
+    return this.#running.filter(({ process }) => process.spawnargs.join(' ').includes(own));
   }
 
   /** Waits until the running nodes reach all members, including one that has just joined. */
