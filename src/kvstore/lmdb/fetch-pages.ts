@@ -9,9 +9,7 @@
  * that makes no sense only ends the fetch. Reads and the scrub find corruption.
  */
 
-import { readv } from 'node:fs';
-import { open } from 'node:fs/promises';
-import { promisify } from 'node:util';
+import { type FileHandle, open } from 'node:fs/promises';
 import type { ScanBounds } from '../../../include/kvstore.ts';
 import { Spare } from '../../base/spare-memory.ts';
 import { onIoThread } from './io-threads.ts';
@@ -60,7 +58,7 @@ export async function fetchPages(
     const pages = new Pages(file.fd);
     const record = pages.treeRecord(treeName);
     const tree = record && readTree(record, 0, pages.meta.pageCount);
-    return tree && (await new Fetch(file.fd, pages.meta.pageBytes, bytesMax).run(tree, bounds));
+    return tree && (await new Fetch(file, pages.meta.pageBytes, bytesMax).run(tree, bounds));
   } catch {
     return bounds.from;
   } finally {
@@ -70,7 +68,7 @@ export async function fetchPages(
 
 /** One window of a tree. */
 class Fetch {
-  readonly #file: number;
+  readonly #file: FileHandle;
   readonly #pageBytes: number;
   readonly #leaves: Buffer;
   /** The overflow pages to fetch, and the reads of the last leaves, which may cover some. */
@@ -78,7 +76,7 @@ class Fetch {
   #lastReads: readonly Extent[] = [];
   #bytesLeft: number;
 
-  constructor(file: number, pageBytes: number, bytesMax: number) {
+  constructor(file: FileHandle, pageBytes: number, bytesMax: number) {
     this.#file = file;
     this.#pageBytes = pageBytes;
     this.#leaves = Buffer.allocUnsafeSlow(LEAVES_MAX * pageBytes);
@@ -145,12 +143,10 @@ class Fetch {
 
   /** Reads extents, and the small gaps between them. Only the pages of `targets` are kept. */
   async #read(extents: Extent[], targets: ReadonlyMap<number, Buffer>): Promise<void> {
-    // Not at load time: the lab loads this module in a browser, which has no `promisify`.
-    const readInto = promisify(readv);
     this.#lastReads = merge(extents, this.#pageBytes);
     const reads = this.#lastReads.map((extent) => {
       const buffers = this.#buffersOf(extent, targets);
-      return onIoThread(() => readInto(this.#file, buffers, extent.first * this.#pageBytes), true);
+      return onIoThread(() => this.#file.readv(buffers, extent.first * this.#pageBytes), true);
     });
     // Wait for all, even if one fails: the file must stay open for them.
     await Promise.allSettled(reads);

@@ -1,28 +1,26 @@
 /** Which parts of a store's file a read-ahead reads. */
 
 import fs from 'node:fs';
-import { syncBuiltinESMExports } from 'node:module';
 import t from 'tap';
 import { Table } from '../../../../include/kvstore.ts';
 import { createRandom } from '../../../../src/base/random.ts';
+import { createLmdbLocation, storeFileOf } from '../../../../src/kvstore/lmdb/store-directory.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 
 const reads: { start: number; end: number }[] = [];
 const inFlight = { now: 0, most: 0 };
-const { readv } = fs;
-fs.readv = (file, targets, position, callback) => {
+const handle = await fs.promises.open(import.meta.filename);
+const prototype = Object.getPrototypeOf(handle);
+await handle.close();
+const { readv } = prototype;
+prototype.readv = function (targets, position) {
   const length = targets.reduce((sum, target) => sum + target.length, 0);
   reads.push({ start: position, end: position + length });
   inFlight.most = Math.max(inFlight.most, ++inFlight.now);
-  readv(file, targets, position, (error) => {
+  return readv.call(this, targets, position).finally(() => {
     inFlight.now -= 1;
-    callback(error);
   });
 };
-syncBuiltinESMExports();
-const { createLmdbLocation, storeFileOf } = await import(
-  '../../../../src/kvstore/lmdb/store-directory.ts'
-);
 
 const COUNT = 4_000;
 const WINDOW_BYTES = 1024 * 1024;
