@@ -149,6 +149,15 @@ export const FLUSH_BUSY_MS = 2_000;
 /** Replaces FLUSH_MS while writes keep arriving and add up to less than FLUSH_BUDGET_BYTES_MIN. */
 export const FLUSH_TRICKLE_MS = 15_000;
 
+/**
+ * Revisions that compaction may remove in one flush. A removal takes a few unflushed bytes, but may
+ * dirty a whole page, and LMDB keeps the memory of its largest transaction. These are about 32 MiB.
+ */
+export const FLUSH_REMOVALS_MAX = 8_192;
+
+/** Further removals for each revision in the flush, so that compaction always outruns writes. */
+export const FLUSH_REMOVALS_PER_WRITE = 2;
+
 /** Maximum revisions visited per compaction step, which takes 1 to 2 ms. */
 export const COMPACT_STEP_REVISIONS_MAX = 250;
 
@@ -428,6 +437,11 @@ export type Store = {
    * While a deletion is in progress, it removes nothing and returns false.
    */
   readonly compactStep: () => boolean;
+  /**
+   * Returns true if the next flush has its share of compacted revisions (FLUSH_REMOVALS_MAX). That
+   * flush is then due, and the caller pauses compactStep until it has begun.
+   */
+  readonly isFlushFullOfRemovals: () => boolean;
   /** Returns the number of revisions that compaction has removed since the store was opened. */
   readonly compactedCount: () => number;
   /** Returns the bytes of the revisions that compaction has visited. Only differences count. */
@@ -446,9 +460,9 @@ export type Store = {
   /** Makes `isCompactionAwaited` true until the revisions compacted so far are removed. */
   readonly hurryCompaction: () => void;
   /**
-   * Starts a flush if `dueBytes` or `dueMs` is reached and none is in progress. Call it after
-   * each batch and each tick. Returns the new flush's promise, or undefined if none was started. A
-   * rejection is fatal.
+   * Starts a flush if `dueBytes`, `dueMs` or FLUSH_REMOVALS_MAX is reached and none is in progress.
+   * Call it after each batch and each tick. Returns the new flush's promise, or undefined if none
+   * was started. A rejection is fatal.
    * @param nowMs monotonic milliseconds
    * @param dueBytes unflushed bytes that start a flush; FLUSH_BYTES by default
    * @param dueMs the age of the oldest unflushed write that starts a flush; FLUSH_MS by default

@@ -14,6 +14,7 @@ import {
   type FinishedDeletion,
   FLUSH_BYTES,
   FLUSH_MS,
+  FLUSH_REMOVALS_MAX,
   type SnapshotReader,
   type SnapshotWriter,
   type Store,
@@ -52,6 +53,7 @@ import {
   bumpRevision,
   compact,
   compactStep,
+  isFlushFullOfRemovals,
   isSweepAwaited,
   isSweepHeld,
   isSwept,
@@ -125,6 +127,7 @@ export async function openStore(location: StoreLocation, limits = STORE_LIMITS):
     compactRevision: () => store.state.compactRevision,
     readAhead: () => store.readAhead(),
     compactStep: () => store.compactStep(),
+    isFlushFullOfRemovals: () => isFlushFullOfRemovals(store.state),
     compactedCount: () => store.compactedCount,
     sweptBytes: () => store.state.sweptBytes,
     compactedPhysically: () => sweptRevision(store.state),
@@ -281,8 +284,8 @@ class OpenStore {
     this.halt.change(() => saveSessions(sessions, map, arena, CHANGED_SESSIONS_MAX));
     if (this.#flushing !== undefined || !this.#isDirty()) return undefined;
     this.#dirtySinceMs ??= nowMs;
-    const isDue = map.unflushedBytes() >= dueBytes || nowMs - this.#dirtySinceMs >= dueMs;
-    return isDue ? this.flush() : undefined;
+    const isFull = map.unflushedBytes() >= dueBytes || isFlushFullOfRemovals(this.state);
+    return isFull || nowMs - this.#dirtySinceMs >= dueMs ? this.flush() : undefined;
   }
 
   flush(): Promise<void> {
@@ -416,6 +419,7 @@ class OpenStore {
     this.halt.change(() => saveState(this.state));
     this.#dirtySinceMs = undefined;
     this.#hasStepped = false;
+    this.state.removalsLeft = FLUSH_REMOVALS_MAX;
     this.#flushing = this.halt.flush(run).then((isDurable) => {
       if (isDurable) this.durableIndex = index;
       this.#flushing = undefined;

@@ -66,7 +66,8 @@ export async function flushStore(store: Store): Promise<void> {
 }
 
 function isFlushDue(store: Store): boolean {
-  return store.isHalted() || store.unflushedBytes() >= UNFLUSHED_BYTES_MAX;
+  if (store.isHalted() || store.isFlushFullOfRemovals()) return true;
+  return store.unflushedBytes() >= UNFLUSHED_BYTES_MAX;
 }
 
 /** Applies the next entry. No deletion may be in progress. */

@@ -11,6 +11,7 @@ import {
   DELETE_AT_ONCE_KEYS_MAX,
   DELETE_STEP_KEYS_MAX,
   type FinishedDeletion,
+  FLUSH_REMOVALS_MAX,
   NEVER_COMPACTED,
   QUOTA_STEP_BYTES_MAX,
   StoreError,
@@ -100,6 +101,8 @@ export type StoreState = {
   awaitedCompaction: number;
   /** The bytes of the revisions that sweeps have visited. Not persisted. */
   sweptBytes: number;
+  /** The revisions that the sweep may still remove in the next flush. Not persisted. */
+  removalsLeft: number;
 };
 
 /** How the methods of a store reach its state. A change that meets corruption halts the store. */
@@ -226,6 +229,7 @@ export function loadState(
     hasOpenEffects: false,
     awaitedCompaction: NEVER_COMPACTED,
     sweptBytes: 0,
+    removalsLeft: FLUSH_REMOVALS_MAX,
     ...saved,
   };
 }

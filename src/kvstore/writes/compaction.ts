@@ -70,6 +70,11 @@ export function isSweepHeld(state: StoreState): boolean {
   return oldest < state.compactRevision && sweptRevision(state) >= oldest;
 }
 
+/** Returns whether the sweep must wait for a flush to take its removals. */
+export function isFlushFullOfRemovals(state: StoreState): boolean {
+  return state.removalsLeft <= 0;
+}
+
 /** Marks the sweep as awaited up to the current compact revision, so that it is not paced. */
 export function awaitSweep(state: StoreState): void {
   state.awaitedCompaction = state.compactRevision;
@@ -114,6 +119,7 @@ export function compactStep(state: StoreState): number {
   state.sweptBytes += sizeBytes;
   let removedCount = 0;
   for (const [key, record] of visited) removedCount += sweep(state, key, record);
+  state.removalsLeft -= removedCount;
 
   const end = isAtEnd ? to : visited.at(-1)![0];
   state.sweptMain = readCounter(end, 0);

@@ -10,6 +10,7 @@
 
 import {
   type DeleteRangeRequest,
+  FLUSH_REMOVALS_PER_WRITE,
   type KeyValue,
   type PutRequest,
   type PutResult,
@@ -220,6 +221,7 @@ function countChange(transaction: WriteTransaction): void {
   const { state, main } = transaction;
   if (state.revision < main) state.revision = main;
   transaction.sub += 1;
+  state.removalsLeft += FLUSH_REMOVALS_PER_WRITE;
 }
 
 /**

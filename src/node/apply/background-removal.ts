@@ -3,7 +3,8 @@
  * in steps, each in its own event-loop iteration, until none is left.
  *
  *   step --> more to delete: pause, next step
- *        --> more to compact: ahead of its pace, or a hash check runs? a later pump continues
+ *        --> more to compact: ahead of its pace or of the flushes? a later pump continues
+ *                             a hash check runs? likewise
  *                             pages in memory? pause, next step
  *                             else read ahead in another thread, then the next step
  */
@@ -88,20 +89,20 @@ export class BackgroundRemoval {
   #hasWork(): boolean {
     const { store, clock } = this.#options;
     if (store.deletions.count() > 0) return true;
-    if (store.isSweepHeld() || this.#yieldsToHash()) return false;
-    if (this.#isReadingAhead || store.compactedPhysically() >= store.compactRevision())
-      return false;
+    if (store.isSweepHeld() || this.#isSweepPaused()) return false;
+    if (store.compactedPhysically() >= store.compactRevision()) return false;
     return store.isCompactionAwaited() || this.#pacer.isDue(clock.nowMs());
   }
 
-  #yieldsToHash(): boolean {
+  #isSweepPaused(): boolean {
     const { store, isHashing } = this.#options;
+    if (this.#isReadingAhead || store.isFlushFullOfRemovals()) return true;
     return isHashing() && !store.isCompactionAwaited();
   }
 
   #compact(): boolean {
     const { store, onFatal } = this.#options;
-    if (this.#isReadingAhead || this.#yieldsToHash()) return false;
+    if (this.#isSweepPaused()) return false;
     const reading = store.readAhead();
     if (reading === undefined) return this.#compactStep();
     this.#isReadingAhead = true;

@@ -18,6 +18,7 @@ function createRemoval() {
     revision: 1,
     isAwaited: false,
     isHashing: false,
+    isFlushFull: false,
     steps: [] as string[],
     /** Completes the pending read. */
     arrive: undefined as (() => void) | undefined,
@@ -27,6 +28,7 @@ function createRemoval() {
   const store = {
     deletions: { count: () => state.deletions },
     isSweepHeld: () => false,
+    isFlushFullOfRemovals: () => state.isFlushFull,
     compactedPhysically: () => -state.compactions,
     compactRevision: () => 0,
     revision: () => state.revision,
@@ -125,6 +127,16 @@ t.test('removal pauses while too much data is unflushed', async (t) => {
   removal.run();
   await settle();
   t.strictSame(state.steps, ['delete']);
+});
+
+t.test('a flush that is full of removals pauses a compaction, but not a deletion', async (t) => {
+  const { state, sweep } = createRemoval();
+  Object.assign(state, { compactions: 2, deletions: 1, isRead: true, isAwaited: true });
+  state.isFlushFull = true;
+  await sweep();
+  t.strictSame(state.steps.splice(0), ['delete']);
+  state.isFlushFull = false;
+  t.equal(await sweep(), 2);
 });
 
 /** Starts a compaction of 120 revisions, one per step, with four newer revisions. */
