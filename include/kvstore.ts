@@ -150,13 +150,11 @@ export const FLUSH_BUSY_MS = 2_000;
 export const FLUSH_TRICKLE_MS = 15_000;
 
 /**
- * Revisions that compaction may remove in one flush. A removal takes a few unflushed bytes, but may
- * dirty a whole page, and LMDB keeps the memory of its largest transaction. These are about 32 MiB.
+ * How many more revisions a flush may remove than it writes. Compaction thus outruns any writes.
+ * A removal takes a few unflushed bytes, but may dirty a whole page, and LMDB keeps the memory of
+ * its largest transaction. This many pages take 32 MiB.
  */
 export const FLUSH_REMOVALS_MAX = 8_192;
-
-/** Further removals for each revision in the flush, so that compaction always outruns writes. */
-export const FLUSH_REMOVALS_PER_WRITE = 2;
 
 /** Maximum revisions visited per compaction step, which takes 1 to 2 ms. */
 export const COMPACT_STEP_REVISIONS_MAX = 250;

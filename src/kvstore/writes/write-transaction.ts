@@ -10,7 +10,6 @@
 
 import {
   type DeleteRangeRequest,
-  FLUSH_REMOVALS_PER_WRITE,
   type KeyValue,
   type PutRequest,
   type PutResult,
@@ -216,12 +215,15 @@ export function removeKey(transaction: WriteTransaction, key: Buffer, known: Buf
   countChange(transaction);
 }
 
-/** Advances the sub revision. For a stepwise deletion, the store is already at or past `main`. */
+/**
+ * Advances the sub revision, and lets the sweep remove one more revision in the next flush. For a
+ * stepwise deletion, the store is already at or past `main`.
+ */
 function countChange(transaction: WriteTransaction): void {
   const { state, main } = transaction;
   if (state.revision < main) state.revision = main;
   transaction.sub += 1;
-  state.removalsLeft += FLUSH_REMOVALS_PER_WRITE;
+  state.removalsLeft += 1;
 }
 
 /**

@@ -71,10 +71,11 @@ t.test('a flush that is full of removals is due at once', async (t) => {
   await flushing;
 });
 
-t.test('a large flush removes more revisions than it writes', async (t) => {
+t.test('a flush may also remove as many revisions as it writes', async (t) => {
   const store = await openCompacted(t);
   const written = 2 * FLUSH_REMOVALS_MAX;
   for (let count = 0; count < written; count += 1) applyPut(store, 'key', 'value');
   while (!store.isFlushFullOfRemovals() && store.compactStep());
-  t.ok(store.compactedCount() > written, `it removes ${store.compactedCount()}`);
+  const more = store.compactedCount() - written;
+  t.ok(more >= FLUSH_REMOVALS_MAX && more <= PER_FLUSH_MAX, `it removes ${more} more`);
 });
