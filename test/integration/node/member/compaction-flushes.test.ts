@@ -15,7 +15,7 @@ const HISTORY = 4 * FLUSH_REMOVALS_MAX;
 /** The last step may exceed the limit. */
 const PER_FLUSH_MAX = FLUSH_REMOVALS_MAX + COMPACT_STEP_REVISIONS_MAX;
 
-/** Returns a function that gives the removals in each flush that a method has started, and the rest. */
+/** Returns a function that lists the removals of each flush that a method began, and the rest. */
 function countRemovals(store, method) {
   const original = store[method];
   const totals = [0];

@@ -9,23 +9,9 @@ import { Throttle } from '../../../../src/node/maintenance/throttle.ts';
 import { NodeMetrics } from '../../../../src/node/metrics/node-metrics.ts';
 import { ManualClock } from '../../../support/rpc/manual-clock.ts';
 
-/** Creates a removal on a fake store, which must read ahead before each compaction step. */
-function createRemoval() {
-  const state = {
-    deletions: 0,
-    compactions: 0,
-    mayRemove: true,
-    revision: 1,
-    isAwaited: false,
-    isHashing: false,
-    isFlushFull: false,
-    steps: [] as string[],
-    /** Completes the pending read. */
-    arrive: undefined as (() => void) | undefined,
-    isRead: false,
-  };
-  const clock = new ManualClock();
-  const store = {
+/** Creates a fake store, which must read ahead before each compaction step. */
+function createStore(state) {
+  return {
     deletions: { count: () => state.deletions },
     isSweepHeld: () => false,
     isFlushFullOfRemovals: () => state.isFlushFull,
@@ -45,6 +31,25 @@ function createRemoval() {
       });
     },
   } as unknown as Store;
+}
+
+/** Creates a removal on that store. */
+function createRemoval() {
+  const state = {
+    deletions: 0,
+    compactions: 0,
+    mayRemove: true,
+    revision: 1,
+    isAwaited: false,
+    isHashing: false,
+    isFlushFull: false,
+    steps: [] as string[],
+    /** Completes the pending read. */
+    arrive: undefined as (() => void) | undefined,
+    isRead: false,
+  };
+  const clock = new ManualClock();
+  const store = createStore(state);
   const metrics = new NodeMetrics();
   const removal = new BackgroundRemoval({
     store,
