@@ -25,7 +25,7 @@ export const HELLO_MAGIC = 0x4b56_524d;
  * The current protocol version. A connection uses the lower of its two sides' versions, which
  * allows rolling upgrades between adjacent releases. features.ts tells what each version adds.
  */
-export const PROTOCOL_VERSION = 12;
+export const PROTOCOL_VERSION = 13;
 
 /** The oldest supported protocol version. */
 export const PROTOCOL_VERSION_MIN = 1;
