@@ -50,7 +50,6 @@ export const command: Command = defineCommand({
         rest: isPiped ? 'skip' : 'leave',
         isEtcdctl: context.isEtcdctl ?? false,
         nextLine: () => terminal.nextLine(signal),
-        onWarning: (text) => terminal.writeError(`Warning: ${text}\n`),
         ...(isScript ? { nextExtraLine: () => nextLineOrIdle(terminal, signal) } : {}),
         ...(argv.interactive === true ? { prompt } : {}),
       });

@@ -23,8 +23,6 @@ export type ScriptSource = {
   readonly rest: 'leave' | 'skip';
   /** Like `nextLine`, for the lines after the last section. They are not read if it is omitted. */
   readonly nextExtraLine?: () => Promise<string | undefined>;
-  /** Reports extra lines under `isEtcdctl`, since etcdctl runs such a script. */
-  readonly onWarning?: (text: string) => void;
 };
 
 /** Number of sections in a script, each ended by a blank line. */
@@ -95,7 +93,10 @@ function checkEncoding(line: string, lineNumber: number): void {
   throw new CommandError(ExitCode.BadInput, `line ${lineNumber}: ${fault.reason}; ${remedy}`);
 }
 
-/** Rejects text after the last section, which usually means that a blank line was doubled. */
+/**
+ * Rejects text after the last section, which usually means that a blank line was doubled. etcdctl
+ * ignores that text, and reports success for a part of the transaction.
+ */
 async function checkEnd(source: ScriptSource, lastLine: number): Promise<void> {
   for (let lineNumber = lastLine + 1; ; lineNumber += 1) {
     const line = (await source.nextExtraLine?.())?.trim();
@@ -104,7 +105,6 @@ async function checkEnd(source: ScriptSource, lastLine: number): Promise<void> {
     const reason =
       `line ${lineNumber}: ${line} follows the failure section, which ended at line ${lastLine}; ` +
       'end each of the three sections with exactly one blank line';
-    if (source.isEtcdctl) return source.onWarning?.(`ignored ${reason}`);
     throw new CommandError(ExitCode.BadInput, reason);
   }
 }

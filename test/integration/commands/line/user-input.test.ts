@@ -160,13 +160,13 @@ t.test('a script that is not UTF-8 is rejected; etcdctl keeps its bytes', async 
   t.strictSame(await takePairs(), ['a=caf\udce9']);
 });
 
-t.test('text after the last section of a txn is an error; etcdctl only warns', async (t) => {
+t.test('text after the last section of a txn is an error, also for etcdctl', async (t) => {
   const script = '\nput a 1\n\n\n\nput b 2\n';
   t.match(await run('txn', script), { exitCode: 3, err: /line 6: put b 2 follows .* line 4/ });
   t.strictSame(await takePairs(), []);
   const outcome = await run(['etcdctl', 'txn', '--endpoints', endpoint], script);
-  t.match(outcome, { exitCode: 0, err: /^Warning: ignored line 6/ });
-  t.strictSame(await takePairs(), ['a=1']);
+  t.match(outcome, { exitCode: 3, err: /line 6: put b 2 follows/ });
+  t.strictSame(await takePairs(), []);
 });
 
 t.test('a complete txn runs although stdin stays open', async (t) => {
