@@ -21,6 +21,7 @@ import { progressOf } from '../map/pass-progress.ts';
 import type { ReadAhead } from '../map/read-ahead.ts';
 import { isDowngradePair } from '../records/cluster-version.ts';
 import { writeCounter } from '../records/key.ts';
+import { withoutSecret } from '../state/auth-table.ts';
 
 /** Size of a pair's header without LONG_KEY. */
 export const PAIR_HEADER_BYTES = 7;
@@ -52,6 +53,7 @@ export const INDEX_TABLES: readonly Table[] = [Table.Keys, Table.Tombstones, Tab
 export class SnapshotStream {
   readonly #view: ByteMapSnapshot;
   readonly #omitted: readonly Table[];
+  readonly #omitsSecret: boolean;
   #table = 0;
   /** The key at which the scan of the current table resumes. */
   #from = ALL_PAIRS.from;
@@ -62,10 +64,14 @@ export class SnapshotStream {
   #isEnded = false;
   #isClosed = false;
 
-  /** @param omitted tables that are sent as empty */
-  constructor(view: ByteMapSnapshot, omitted: readonly Table[] = []) {
+  /**
+   * @param omitted tables that are sent as empty
+   * @param omitsSecret for a backup, whose reader must not gain access to the running cluster
+   */
+  constructor(view: ByteMapSnapshot, omitted: readonly Table[] = [], omitsSecret = false) {
     this.#view = view;
     this.#omitted = omitted;
+    this.#omitsSecret = omitsSecret;
   }
 
   /**
@@ -126,8 +132,10 @@ export class SnapshotStream {
   #fill(chunk: Buffer, used: number): number {
     const bounds = { from: this.#from, to: undefined, reverse: false };
     let isTableEnd = true;
-    this.#view.scan(this.#tableNow(), bounds, (key, value) => {
+    const dropsSecret = this.#omitsSecret && this.#tableNow() === Table.Auth;
+    this.#view.scan(this.#tableNow(), bounds, (key, stored) => {
       if (isDowngradePair(this.#tableNow(), key)) return true;
+      const value = dropsSecret ? withoutSecret(key, stored) : stored;
       this.#pairCount += 1;
       const pairBytes = headerBytes(key) + key.length + value.length;
       if (used + pairBytes <= chunk.length) {

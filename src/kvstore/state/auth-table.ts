@@ -124,6 +124,11 @@ export function isAuthContent(key: Buffer): boolean {
   return key[0] === KIND.role || key[0] === KIND.user;
 }
 
+/** Returns a record of the Auth table without the cluster secret. */
+export function withoutSecret(key: Buffer, record: Buffer): Buffer {
+  return key[0] === KIND.state ? record.subarray(0, STATE_BYTES) : record;
+}
+
 /** Writes the status and the secret. */
 export function saveStatus(map: ByteMap, { status, secret }: AuthTable): void {
   const record = Buffer.alloc(STATE_BYTES);
