@@ -486,10 +486,12 @@ export type Store = {
    * Flushes, then opens a view of the whole store to be sent to another member.
    * @param waitFor delays the view: it is taken at a moment when this returns undefined
    * @param omitsIndexes for a conversion to another format. No store can import the result
+   * @param omitsSecret for a backup, which must not hold the cluster secret
    */
   readonly exportSnapshot: (
     waitFor?: () => Promise<void> | undefined,
     omitsIndexes?: boolean,
+    omitsSecret?: boolean,
   ) => Promise<SnapshotReader>;
   /** Starts receiving a snapshot, discarding any earlier import. */
   readonly importSnapshot: () => Promise<SnapshotWriter>;

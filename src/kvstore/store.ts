@@ -139,7 +139,7 @@ export async function openStore(location: StoreLocation, limits = STORE_LIMITS):
       store.flushIfDue(nowMs, dueBytes, dueMs),
     flush: () => store.flush(),
     unflushedBytes: () => store.state.map.unflushedBytes(),
-    exportSnapshot: (waitFor, omitsIndexes) => store.exportSnapshot(waitFor, omitsIndexes),
+    exportSnapshot: (...parameters) => store.exportSnapshot(...parameters),
     importSnapshot: () => store.importSnapshot(),
     installSnapshot: () => store.installSnapshot(),
     ...fileOperations(store),
@@ -297,6 +297,7 @@ class OpenStore {
   async exportSnapshot(
     waitFor?: () => Promise<void> | undefined,
     omitsIndexes = false,
+    omitsSecret = false,
   ): Promise<SnapshotReader> {
     for (;;) {
       const pending = this.#flushing ?? waitFor?.();
@@ -311,7 +312,7 @@ class OpenStore {
     });
     const [view] = views;
     if (view === undefined) throw this.state.map.corruption();
-    const stream = new SnapshotStream(view, omitsIndexes ? INDEX_TABLES : []);
+    const stream = new SnapshotStream(view, omitsIndexes ? INDEX_TABLES : [], omitsSecret);
     const ahead = new ReadAhead(this.state.map);
     this.#exports.add(stream);
     return {
