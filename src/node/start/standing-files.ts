@@ -1,6 +1,7 @@
 /**
- * A data directory's `conflict`, `mismatch` and `ancestors` files (include/standing.ts). Each
- * begins with its format version, and is absent while it has nothing to record.
+ * A data directory's `conflict`, `mismatch` and `ancestors` files (include/standing.ts), and the
+ * empty file `force-used` (forced-start.ts). Each is absent while it has nothing to record. The
+ * first three begin with their format version.
  *
  *   format 1                format 1       format 1
  *   kind rival              after 4700     history 00000a1b2c3d index 4711    one per ancestor
@@ -31,6 +32,9 @@ export const MISMATCH_NAME = 'mismatch';
 /** The file that lists the histories from which a directory was forced or restored. */
 export const ANCESTORS_NAME = 'ancestors';
 
+/** The file that keeps a force flag from acting again. */
+export const FORCE_USED_NAME = 'force-used';
+
 const FORMAT_VERSION = 1;
 const FORMAT_PATTERN = /^format (\d{1,9})\n/;
 const CONFLICT_PATTERN = /^kind ([a-z-]+)\npeer (\d{1,10})\nhistory ([0-9a-f]{12})\n$/;
@@ -48,7 +52,7 @@ export function openStandingFiles(
 ): Pick<
   IncarnationStorage,
   'conflict' | 'saveConflict' | 'mismatch' | 'saveMismatch' | 'ancestors' | 'saveAncestors'
-> {
+> & { isForceUsed: () => boolean; saveForceUsed: (isUsed: boolean) => void } {
   let conflict = readConflictFile(path);
   let mismatch = readMismatchFile(path);
   let ancestors = readAncestorsFile(path);
@@ -69,6 +73,12 @@ export function openStandingFiles(
       guard(() => writeAncestorsFile(path, next));
       ancestors = next;
     },
+    isForceUsed: () => fs.existsSync(join(path, FORCE_USED_NAME)),
+    saveForceUsed: (isUsed) =>
+      guard(() => {
+        if (isUsed) writeFileAtomically(path, FORCE_USED_NAME, '');
+        else removeFile(path, FORCE_USED_NAME);
+      }),
   };
 }
 
@@ -136,10 +146,13 @@ function readBody(path: string, name: string): string | undefined {
 function writeLines(path: string, name: string, lines: readonly string[]): void {
   if (lines.length > 0) {
     writeFileAtomically(path, name, `format ${FORMAT_VERSION}\n${lines.join('\n')}\n`);
-  } else if (fs.existsSync(join(path, name))) {
-    fs.rmSync(join(path, name));
-    syncDirectoryNow(path);
-  }
+  } else removeFile(path, name);
+}
+
+function removeFile(path: string, name: string): void {
+  if (!fs.existsSync(join(path, name))) return;
+  fs.rmSync(join(path, name));
+  syncDirectoryNow(path);
 }
 
 function corruptFault(path: string, name: string): NodeFault {
