@@ -87,11 +87,15 @@ export class SnapshotExports {
     if (this.#options.isOpen()) this.#views.check();
   }
 
-  /** Opens a view of the state. The store flushes first: a flush that fails is fatal here too. */
-  async open(limits: ViewLimits, omitsIndexes = false): Promise<SnapshotView> {
+  /**
+   * Opens a view of the state. The store flushes first: a flush that fails is fatal here too.
+   * @param omitsSecret for a backup. Only a peer needs the cluster secret
+   */
+  async open(limits: ViewLimits, omitsIndexes = false, omitsSecret = false): Promise<SnapshotView> {
     const { store, isOpen, onFatal } = this.#options;
+    const waitFor = (): Promise<void> | undefined => this.#awaitDeletions();
     try {
-      const reader = await store.exportSnapshot(() => this.#awaitDeletions(), omitsIndexes);
+      const reader = await store.exportSnapshot(waitFor, omitsIndexes, omitsSecret);
       return this.#views.add(reader, limits);
     } catch (cause) {
       if (isOpen() && !(cause instanceof StoreCorruption)) onFatal(cause);
@@ -100,7 +104,7 @@ export class SnapshotExports {
   }
 
   /**
-   * Streams the state to a client.
+   * Streams the state to a client, without the cluster secret.
    *
    * @param hasPreview for a conversion: send the chunks before the sizes too, and omit the indexes
    * @throws KvorumError (as rejection) TooManyRequests, and SnapshotFailed when the store was
@@ -118,7 +122,7 @@ export class SnapshotExports {
       await this.#options.pressure.runLargeTask(async () => {
         if (sink.isClosed()) return;
         if (!this.#options.isOpen()) throw storeClosed();
-        const reader = await this.open(BACKUP_LIMITS, hasPreview);
+        const reader = await this.open(BACKUP_LIMITS, hasPreview, true);
         await this.#send(reader, sink, hasPreview).finally(() => reader.close());
       });
     } finally {

@@ -7,6 +7,7 @@ import { BACKUP_STALL_MS_MAX, type BackupSource } from '../../../include/backup.
 import { CLUSTER } from '../../../include/kvstore.ts';
 import { FrameType, KvorumError } from '../../../include/rpc.ts';
 import { encodeBatch, fingerprintOf } from '../../backup/format/changes.ts';
+import { maskSecret } from '../../backup/format/mask-secret.ts';
 import type { Clock } from '../../base/clock.ts';
 import { handleRead } from '../../node/admit/handlers.ts';
 import type { ChangeFeed } from '../../node/change-feed.ts';
@@ -45,7 +46,10 @@ export function createNodeSource(feed: ChangeFeed, clock: Pick<Clock, 'nowMs'>):
     },
     readChanges: async (afterIndex) => {
       const read = feed.read(afterIndex);
-      return { ...read, batches: read.batches.map(encodeBatch) };
+      const batches = read.batches.map((batch) =>
+        encodeBatch({ ...batch, entries: batch.entries.map(maskSecret) }),
+      );
+      return { ...read, batches };
     },
     openSnapshot: async () => {
       snapshot?.close();
