@@ -238,6 +238,11 @@ export type SnapshotOptions = StatusOptions & {
   readonly signal?: AbortSignal;
   /** The file format to produce. Default: kvorum's own (docs/internals/storage.md#backup-file). */
   readonly format?: SnapshotFormat;
+  /**
+   * Saves the node's own state, which needs no quorum but may lack acknowledged writes. Default:
+   * the snapshot has every write that was acknowledged before the call, or the call fails.
+   */
+  readonly serializable?: boolean;
 };
 
 /** Encodes a snapshot stream as the pieces of a file. Each instance produces one file. */

@@ -1,6 +1,7 @@
 /**
  * Downloads a snapshot of one node's state over a dedicated connection, so that the bulk transfer
- * does not delay other requests.
+ * does not delay other requests. A linearizable read comes first, after which the node has every
+ * acknowledged write.
  *
  * Reading pauses until the promise from `consume` settles, which applies backpressure to
  * the node. It also pings the node, and fails after SNAPSHOT_SILENCE_MAX_MS of silence.
@@ -9,7 +10,7 @@
 import { crc32 } from 'node:zlib';
 import type { SavedSnapshot, SnapshotFormat, SnapshotOptions } from '../../../include/client.ts';
 import type { TableSize } from '../../../include/kvstore.ts';
-import { NO_NODE } from '../../../include/node.ts';
+import { MEMBER_TIMEOUT_MS, NO_NODE } from '../../../include/node.ts';
 import {
   type AsRequest,
   ConnectionRole,
@@ -23,7 +24,7 @@ import {
   supports,
 } from '../../../include/rpc.ts';
 import { onAbort } from '../../base/abort.ts';
-import type { Clock } from '../../base/clock.ts';
+import type { Clock, Timer } from '../../base/clock.ts';
 import { decodeError, writePing } from '../../rpc/codecs/connection.ts';
 import { decodeReply } from '../../rpc/codecs/reply.ts';
 import { writeRequest } from '../../rpc/codecs/request.ts';
@@ -32,15 +33,24 @@ import type { Connection } from '../../rpc/connections/connection.ts';
 import { dial, type OpenStream } from '../../rpc/connections/dial.ts';
 import { CONNECTION_TICK_MS, DOWNLOAD_LIMITS } from '../../rpc/connections/limits.ts';
 import { FlushQueue } from '../../rpc/frames/flush-queue.ts';
+import { requiresLogin } from '../routing/call.ts';
 import { beginLogin, type Credentials, endLogin, LOGIN_ID } from '../routing/credentials.ts';
 import type { Endpoint } from '../routing/endpoint.ts';
 import type { HistoryGuard } from '../routing/history-guard.ts';
 import { supportsFrame } from '../routing/protocol-compatibility.ts';
 import { SnapshotFileWriter } from './snapshot-file.ts';
 
-/** The ids of the two requests on the connection. */
+/** The ids of the requests on the connection. */
 const STATUS_ID = 1;
 const SAVE_ID = 2;
+const READ_ID = 3;
+
+/** Milliseconds between attempts of the linearizable read, which an election makes fail. */
+const READ_RETRY_MS = 100;
+
+const RESCUE_REMEDY =
+  'use another member, or save what this one has with `kvorum snapshot save --consistency s` ' +
+  '(`serializable: true` in the library)';
 
 /** The node to download a snapshot from, and how to reach it. */
 export type DownloadOptions = {
@@ -62,17 +72,17 @@ type ChunkConsumer = (piece: Buffer) => Promise<void> | void;
 /**
  * Downloads a snapshot and passes the file to `consume`, piece by piece.
  *
- * @throws KvorumError (as rejection) Unreachable, ConnectionLost, DeadlineExceeded or the node's
- *   own error. Errors from `consume` and the signal's abort reason are propagated.
+ * @throws KvorumError (as rejection) Unreachable, ConnectionLost, DeadlineExceeded, NoLeader or the
+ *   node's own error. Errors from `consume` and the signal's abort reason are propagated.
  */
 export async function downloadSnapshot(
   options: DownloadOptions,
   consume: ChunkConsumer,
-  { signal, timeoutMs, format }: SnapshotOptions,
+  { signal, timeoutMs, format, serializable = false }: SnapshotOptions,
 ): Promise<SavedSnapshot> {
   signal?.throwIfAborted();
   const { clock } = options;
-  const download = new Download(options, consume, format);
+  const download = new Download(options, consume, format, serializable);
   const stopListening = signal && onAbort(signal, () => download.fail(signal.reason));
   const timer =
     timeoutMs === undefined ? undefined : clock.after(timeoutMs, () => download.timeOut());
@@ -83,7 +93,7 @@ export async function downloadSnapshot(
     ticker.cancel();
     timer?.cancel();
     stopListening?.();
-    download.connection.close();
+    download.close();
   }
 }
 
@@ -95,6 +105,10 @@ class Download {
   readonly #consume: ChunkConsumer;
   /** The caller's format, or kvorum's own once the cluster's version is known. */
   #file: SnapshotFormat | undefined;
+  readonly #isSerializable: boolean;
+  /** Until when the linearizable read is repeated. */
+  #readDueMs = 0;
+  #readTimer: Timer | undefined;
   #clusterId = 0n;
   #hasPreview = false;
   #isBegun = false;
@@ -108,7 +122,12 @@ class Download {
   #streamBytes = 0;
   #checksum = 0;
 
-  constructor(options: DownloadOptions, consume: ChunkConsumer, file: SnapshotFormat | undefined) {
+  constructor(
+    options: DownloadOptions,
+    consume: ChunkConsumer,
+    file: SnapshotFormat | undefined,
+    isSerializable: boolean,
+  ) {
     const { endpoint, dialTimeoutMs, clock, openStream } = options;
     this.#options = options;
     this.saved = new Promise((resolve, reject) => {
@@ -117,6 +136,7 @@ class Download {
     });
     this.#consume = consume;
     this.#file = file;
+    this.#isSerializable = isSerializable;
     const hello = {
       version: PROTOCOL_VERSION,
       role: ConnectionRole.Client,
@@ -152,6 +172,12 @@ class Download {
     this.connection.tick();
   }
 
+  /** Closes the connection. */
+  close(): void {
+    this.#readTimer?.cancel();
+    this.connection.close();
+  }
+
   /** Fails the download with DeadlineExceeded. */
   timeOut(): void {
     const reason = `${this.connection.remote} did not send its snapshot in time`;
@@ -170,9 +196,10 @@ class Download {
       } else if (type === FrameType.SnapshotSizes) {
         this.#start(decodeSnapshotSizes(buffer, start, end));
       } else if (type === FrameType.SnapshotChunk) this.#chunk(buffer.subarray(start, end));
-      else if (type === FrameType.Error) this.fail(decodeError(buffer, start, end));
+      else if (type === FrameType.Error) this.#handleError(id, decodeError(buffer, start, end));
+      else if (type === FrameType.Reply && id === READ_ID) this.#requestSnapshot();
       else if (type === FrameType.Reply && id === STATUS_ID) {
-        this.#requestSnapshot(decodeReply(FrameType.Status, buffer, start, end).body);
+        this.#handleStatus(decodeReply(FrameType.Status, buffer, start, end).body);
       } else if (type === FrameType.Reply && id === SAVE_ID) {
         this.#end(decodeReply(FrameType.SnapshotSave, buffer, start, end).body);
       }
@@ -192,12 +219,35 @@ class Download {
     writeRequest(writer, id, hasPrincipal ? { type: FrameType.As, principal, request } : request);
   }
 
-  /** Records the cluster ID for the file header, then requests the snapshot. */
-  #requestSnapshot({ clusterId, clusterVersion }: StatusReply): void {
+  /** Records the cluster ID for the file header, and sends the next request. */
+  #handleStatus({ clusterId, clusterVersion }: StatusReply): void {
     this.#file ??= new SnapshotFileWriter(clusterVersion);
     this.#clusterId = clusterId;
+    this.#readDueMs = this.#options.clock.nowMs() + MEMBER_TIMEOUT_MS;
+    if (this.#isSerializable) this.#requestSnapshot();
+    else this.#read();
+  }
+
+  /** The list of alarms is a linearizable read that every member serves itself. */
+  #read(): void {
+    this.#request(READ_ID, { type: FrameType.AlarmList });
+  }
+
+  #handleError(id: number, error: KvorumError): void {
+    if (id !== READ_ID || requiresLogin(error.code)) return this.fail(error);
+    const { clock } = this.#options;
+    if (clock.nowMs() < this.#readDueMs) {
+      this.#readTimer = clock.after(READ_RETRY_MS, () => this.#read());
+      return;
+    }
+    const what = `the member cannot confirm that it has every acknowledged write (${error.message})`;
+    const reason = `kvorum: no snapshot was saved: ${what}; ${RESCUE_REMEDY}`;
+    this.fail(new KvorumError(ErrorCode.NoLeader, reason, { cause: error }));
+  }
+
+  #requestSnapshot(): void {
     const version = this.connection.hello?.version ?? 0;
-    this.#hasPreview = this.#file.preview !== undefined && supports(version, 'snapshot-preview');
+    this.#hasPreview = this.#file!.preview !== undefined && supports(version, 'snapshot-preview');
     const body = this.#hasPreview ? ({ hasPreview: true } as const) : {};
     this.#request(SAVE_ID, { type: FrameType.SnapshotSave, body });
   }

@@ -16,12 +16,20 @@ const SNAPSHOT_SAVE_FLAGS = {
     describe: 'file format; etcd writes a snapshot that etcd can restore, without kvorum-only data',
     defaultDescription: 'kvorum',
   },
+  consistency: {
+    choices: ['l', 's'],
+    requiresArg: true,
+    describe:
+      'l (linearizable) saves every acknowledged write or fails; s (serializable) saves what the ' +
+      'node has, and needs no quorum',
+    defaultDescription: 'l',
+  },
   'backup-recipients': {
     ...TAKES.text,
     array: true,
     nargs: 1,
     describe: 'public keys (age1...) to which the snapshot is encrypted; comma-separated',
-    defaultDescription: 'no encryption',
+    defaultDescription: 'KVORUM_BACKUP_RECIPIENTS, or no encryption',
   },
 } as const satisfies Flags;
 
@@ -88,6 +96,7 @@ const saveCommand = defineCommand({
     'kvorum snapshot save backup.db',
     'kvorum snapshot save - > backup.db',
     'kvorum snapshot save etcd.db --format etcd',
+    'kvorum snapshot save survivor.db --consistency s',
   ],
   run: async (argv, context) => {
     const path = onlyPath(argv);
@@ -97,13 +106,15 @@ const saveCommand = defineCommand({
       rejectArguments(`snapshot must be requested to one selected node, not multiple [${given}]`);
     }
     const { saveSnapshot } = await import('./snapshot/save.ts');
-    await saveSnapshot(
-      context,
-      client,
-      path,
-      argv.format ?? 'kvorum',
-      argv['backup-recipients']?.join(),
-    );
+    const { isEtcdctl, terminal } = context;
+    const variable = isEtcdctl ? undefined : terminal.environment.KVORUM_BACKUP_RECIPIENTS;
+    // An empty flag may be a script's unset variable, so it counts as an invalid key.
+    const keys = argv['backup-recipients']?.join() ?? (variable || undefined);
+    await saveSnapshot(context, client, path, {
+      format: argv.format ?? 'kvorum',
+      recipients: keys?.split(',').map((key) => key.trim()) ?? [],
+      serializable: argv.consistency === 's',
+    });
   },
 });
 

@@ -3,16 +3,17 @@
  * etcdutl and kvorum can restore.
  *
  * As in etcd, chunks are at most 32 KiB, `remaining_bytes` counts down to 0, and the last message
- * holds only the checksum.
+ * holds only the checksum. Unlike etcd's, the call needs a quorum, so that no backup is stale.
  */
 
 import { DIAL_TIMEOUT_MS } from '../../../include/client.ts';
-import type { EtcdRelease } from '../../../include/gateway.ts';
+import { type EtcdRelease, GrpcCode } from '../../../include/gateway.ts';
 import type { Log } from '../../../include/log.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
+import { hasCode, messageOf } from '../../base/errors.ts';
 import { downloadSnapshot } from '../../client/operations/snapshot-download.ts';
 import type { SnapshotResponse } from '../../etcd/schema/maintenance.ts';
-import { type Call, failCall, OK } from '../calls/call.ts';
+import { type Call, failCall, OK, RpcError } from '../calls/call.ts';
 import { memberIdOf } from '../calls/member-id.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 
@@ -35,7 +36,11 @@ export function streamSnapshot(
   // The response carries the storage version, which has no patch number.
   sendDatabase(node, isBefore36 ? '' : clusterVersion, call, log).then(
     () => call.end(OK),
-    (error) => failCall(call, error),
+    (error) => {
+      // etcd's client would repeat the call forever after Unavailable, and never show the remedy.
+      const isFinal = hasCode(error, ErrorCode.NoLeader);
+      failCall(call, isFinal ? new RpcError(GrpcCode.FailedPrecondition, messageOf(error)) : error);
+    },
   );
 }
 

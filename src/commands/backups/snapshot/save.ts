@@ -13,25 +13,29 @@ import { Progress, ProgressLine, progressBar } from '../../terminal/progress-lin
 import { showTask } from '../../terminal/task-progress.ts';
 import { type Destination, openDestination } from './destination.ts';
 
-/**
- * Saves a snapshot of the node at the client's only endpoint.
- *
- * @param format kvorum's format holds everything; etcd's omits what etcd does not support
- * @param recipients age public keys separated by commas, or undefined for no encryption
- */
+/** How to save a snapshot. */
+export type SaveOptions = {
+  /** kvorum's format holds everything; etcd's omits what etcd does not support. */
+  readonly format: 'kvorum' | 'etcd';
+  /** age public keys. Without any, the file is not encrypted. */
+  readonly recipients: readonly string[];
+  /** Whether to save the node's own state, without asking a quorum. */
+  readonly serializable: boolean;
+};
+
+/** Saves a snapshot of the node at the client's only endpoint. */
 export async function saveSnapshot(
   context: CommandContext,
   client: Client,
   path: string,
-  format: 'kvorum' | 'etcd',
-  recipients: string | undefined,
+  { format, recipients, serializable }: SaveOptions,
 ): Promise<void> {
   const save = async (to: Destination, signal: AbortSignal): Promise<void> => {
-    if (format === 'kvorum') return download(context, client, to, { signal });
+    if (format === 'kvorum') return download(context, client, to, { signal, serializable });
     const { saveDatabase } = await import('../../../etcd/store/export.ts');
     const { memberIdOf } = await import('../../../gateway/calls/member-id.ts');
     await saveDatabase(createSystemClock(), memberIdOf, async (format) => {
-      await download(context, client, to, { signal, format });
+      await download(context, client, to, { signal, format, serializable });
       if (!format.dropsQuotas) return;
       const what = "etcd's format drops the cluster's prefix quotas and rate limits";
       context.terminal.writeError(`Warning: ${what}: use --format kvorum to keep them\n`);
@@ -61,19 +65,11 @@ export async function saveSnapshot(
 async function open(
   { terminal }: CommandContext,
   path: string,
-  recipients: string | undefined,
+  recipients: readonly string[],
 ): Promise<Destination> {
-  if (recipients !== undefined) {
-    const { openEncryptedDestination } = await import('./encrypted-destination.ts');
-    const keys = recipients.split(',').map((key) => key.trim());
-    return openEncryptedDestination(terminal, path, keys);
-  }
-  // Scripts that run in a member's environment rely on a file that they can read without a key.
-  if (terminal.environment.KVORUM_BACKUP_RECIPIENTS) {
-    const what = 'KVORUM_BACKUP_RECIPIENTS does not apply to this snapshot';
-    terminal.writeError(`Warning: ${what}: pass --backup-recipients to encrypt it\n`);
-  }
-  return openDestination(terminal, path);
+  if (recipients.length === 0) return openDestination(terminal, path);
+  const { openEncryptedDestination } = await import('./encrypted-destination.ts');
+  return openEncryptedDestination(terminal, path, recipients);
 }
 
 async function download(

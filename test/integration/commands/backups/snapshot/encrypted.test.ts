@@ -87,8 +87,11 @@ t.test('a destination that fails is reported', async (t) => {
   t.match(await operator.run(`${save} /dev/full`), { exitCode: 6, err: /could not write \/dev/ });
 });
 
-t.test("the members' variable does not encrypt a snapshot, and the command says so", async (t) => {
+t.test("the members' variable encrypts a snapshot, except under etcdctl", async (t) => {
   const onMember = new Operator(home, { ...environment, KVORUM_BACKUP_RECIPIENTS: recipients });
-  t.match((await onMember.run(`snapshot save ${home}/plain`)).err, /pass --backup-recipients/);
+  await onMember.succeed(`snapshot save ${home}/by-variable`);
+  t.match(fs.readFileSync(`${home}/by-variable`, 'latin1'), /^age-encryption/);
+  await operator.succeed(`snapshot status ${home}/by-variable ${key}`);
+  await onMember.succeed(`etcdctl --endpoints ${endpoints[0]} snapshot save ${home}/plain`);
   await operator.succeed(`snapshot status ${home}/plain`);
 });
