@@ -1,7 +1,8 @@
 /**
  * Keeps etcd's clients waiting until a starting member has caught up, as etcd does.
- * A member that is new or has lost its disk has no keys to serve. It knows no users either, so it
- * would take authentication to be disabled, and drop a caller's credentials.
+ * A member that has crashed or needs a snapshot lacks writes, and a new one has no keys at all. It
+ * knows no users either, so it would take authentication to be disabled, and drop a caller's
+ * credentials.
  *
  * A gRPC client waits at its connection (connections/early-http2.ts). A call that arrives
  * anyway, as through the JSON gateway, waits here if its outcome depends on the users.

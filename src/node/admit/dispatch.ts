@@ -18,7 +18,8 @@
  * arrow function for every request, even for those that are not deferred.
  */
 
-import { type Command, FrameType, type OnceCommand } from '../../../include/rpc.ts';
+import { CLUSTER } from '../../../include/kvstore.ts';
+import { type Command, ErrorCode, FrameType, type OnceCommand } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
 import { isReadOnly } from '../../kvstore/writes/check-request.ts';
 import { commandFromFrame, decodeWrite, isWriteType } from '../../rpc/codecs/command.ts';
@@ -26,10 +27,12 @@ import { decodeRequest } from '../../rpc/codecs/request.ts';
 import { REQUESTS, type RequestWith } from '../../rpc/codecs/request-table.ts';
 import { WATCHER_LIMITS, withRequestLimit } from '../../rpc/connections/limits.ts';
 import type { Responder } from '../respond/responder.ts';
+import { AWAITS_ROOT_DETAIL } from '../standing/standing.ts';
 import { type DirectRequest, isAnonymous, rejectIfDenied, rejectIfUnavailable } from './checks.ts';
 import type { Arrival } from './client-gate.ts';
 import { type Client, handleDirect } from './direct-handlers.ts';
 import { handleRead, handleWrite } from './handlers.ts';
+import { needsNoUsers } from './unknown-users.ts';
 
 type Read = RequestWith<{ admission: 'read' }>;
 type NonWrite = Read | DirectRequest;
@@ -120,6 +123,10 @@ function routeWrite(
   responder: Responder,
 ): void {
   const { member } = client;
+  // The write would be applied before the entry that enables authentication. Its client retries.
+  if (client.standing.awaitsRoot && responder.principal !== CLUSTER) {
+    return responder.reject(id, ErrorCode.NoLeader, AWAITS_ROOT_DETAIL);
+  }
   // The second condition only narrows the type.
   if (isReadOnlyTxn && command.type === FrameType.Txn) {
     return handleRead(member, responder, id, command);
@@ -149,9 +156,9 @@ function routeNonWrite(
 
 function callHandler(client: Client, responder: Responder, id: number, request: NonWrite): void {
   const { member, standing } = client;
-  // A member that has lost its data, or missed a change of members, may lack writes that clients
-  // have seen.
-  if (standing.isBehind && mustAwaitCatchUp(client, request)) {
+  const awaitsUsers = !standing.knowsUsers && !needsNoUsers(client, responder, request);
+  // A member that is behind may lack writes that clients have seen.
+  if (awaitsUsers || (standing.isBehind && mustAwaitCatchUp(client, request))) {
     return standing.hold(responder, id, callHandler.bind(null, client, responder, id, request));
   }
   // A joining server has no credentials yet. It may read only its own member record (joiner.ts).
@@ -178,7 +185,9 @@ function isRead(request: NonWrite): request is Read {
 }
 
 /** Returns whether a request must wait while the member is behind. handleRead decides for reads. */
-function mustAwaitCatchUp({ streams }: Client, request: NonWrite): boolean {
+function mustAwaitCatchUp({ member, streams }: Client, request: NonWrite): boolean {
+  // It may never catch up, and its clients should learn why.
+  if (member.isCorrupt) return false;
   if (request.type === FrameType.WatchCancel) {
     // If the watch is unknown, its WatchCreate may be waiting, and the cancel must not overtake it.
     return streams.keysOf(request.body.watchId) === undefined;

@@ -41,7 +41,9 @@ export function serveEnvelope(
   const named = claimed === CLUSTER || 'token' in claimed ? undefined : claimed;
   const user = responder.isGateway ? (named?.user ?? '') : responder.user;
   responder.accounting.setCaller(id, user, connectionId);
-  if (!isEnabled) {
+  // The server's own requests must be told from a client's until the member knows its users.
+  const isOwn = claimed === CLUSTER && responder.isGateway && !client.standing.knowsUsers;
+  if (!isEnabled && !isOwn) {
     // A follower keeps the claim, because the leader may have enabled authentication already.
     const isPlain =
       origin === undefined && (claimed === ANONYMOUS || member.raft.role === Role.Leader);

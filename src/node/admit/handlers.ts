@@ -46,7 +46,7 @@ export function handleRead(
   const { standing } = member.cluster;
   const isClientRead = readsClientData(request);
   if (isClientRead) countServed();
-  const isHeld = standing.isBehind && isClientRead;
+  const isHeld = standing.isBehind && isClientRead && !member.isCorrupt;
   if ((isLinearizable || isHeld) && member.snapshotWait.isLong) {
     member.snapshotWait.reject(responder, id);
   } else if (isLinearizable) {

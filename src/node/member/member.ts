@@ -61,6 +61,9 @@ import { Ticker } from './ticker.ts';
 import { readForFollower } from './wal-reader.ts';
 import { createWritePath, type WritePath } from './write-path.ts';
 
+/** The id of the read with which a restarted member catches up. Clients' rounds begin at 1. */
+const CATCH_UP_READ = 0;
+
 /** A running member. Only the code that connects its parts takes all of it; see MemberLoop. */
 export class Member implements MemberLoop {
   readonly options: MemberOptions;
@@ -90,6 +93,7 @@ export class Member implements MemberLoop {
   #newestTicket = 0;
   #isPumpScheduled = false;
   #isReadRejected = false;
+  #isCatchUpReadPending = false;
   /** The leader's latest round of reads and keep-alives. They wait for this member too. */
   #leaderRound = 0;
   #isStopped = false;
@@ -187,6 +191,7 @@ export class Member implements MemberLoop {
   /** Stops the member permanently and fails the waiting requests with Stopped. */
   stop(): void {
     const { writes, background, cluster } = this;
+    if (this.isStoreOpen()) cluster.standing.noteStop(this.options.wal.lastIndex);
     this.#isStopped = true;
     this.ticker.stop();
     this.#outgoing.stop();
@@ -410,6 +415,11 @@ export class Member implements MemberLoop {
 
   #processAllReady(): void {
     this.#isReadRejected = false;
+    const needsRead = this.cluster.standing.needsReadIndex && !this.#isCatchUpReadPending;
+    if (needsRead && this.raft.leader !== NO_NODE) {
+      this.#isCatchUpReadPending = true;
+      core.readIndex(this.raft, CATCH_UP_READ);
+    }
     for (;;) {
       // Do not retry a rejected round in the same pump, because nothing would have changed.
       const round = this.#isReadRejected ? 0 : this.reads.beginRound();
@@ -446,8 +456,14 @@ export class Member implements MemberLoop {
     }
     applying.applier.add(ready.committed);
     this.latency.committed(ready.committed);
-    for (const grant of ready.reads) this.reads.grant(grant);
-    for (const round of ready.readsRefused) this.#rejectRound(round);
+    for (const grant of ready.reads) {
+      this.reads.grant(grant);
+      cluster.standing.handleReadIndex(grant.index);
+    }
+    for (const round of ready.readsRefused) {
+      if (round === CATCH_UP_READ) this.#isCatchUpReadPending = false;
+      else this.#rejectRound(round);
+    }
     for (const wanted of ready.snapshotsWanted) this.#outgoing.send(wanted.to);
     for (const wanted of ready.entriesWanted ?? [])
       readForFollower(this, this.background.logTrim, wanted);

@@ -9,6 +9,7 @@ import type {
   Conflict,
   DirectoryClaim,
   Incarnation,
+  LogIndex,
   Mismatch,
 } from '../../../include/node.ts';
 import type { Random } from '../../base/random.ts';
@@ -18,6 +19,9 @@ export type OwnIncarnation = DirectoryClaim & {
   /** The directory has been used without incarnations: by 0.2 or earlier, or in a downgrade. */
   readonly isUpgraded: boolean;
 };
+
+/** Where the store and the log of a stopped member end. */
+export type StopPosition = { readonly appliedIndex: LogIndex; readonly lastIndex: LogIndex };
 
 /** A data directory's files for the recovery rules. Writes are synchronous and durable. */
 export type IncarnationStorage = {
@@ -46,6 +50,10 @@ export type IncarnationStorage = {
   readonly bornId?: bigint | undefined;
   /** @throws NodeFault DirectoryUnusable */
   readonly saveBornId: (bornId: bigint) => void;
+  /** Returns whether the previous run ended with a clean stop at this position. */
+  readonly wasStoppedAt: (position: StopPosition) => boolean;
+  /** Has a clean stop recorded when the directory is closed. Its loss only looks like a crash. */
+  readonly noteStop: (position: StopPosition) => void;
   /** @throws NodeFault DirectoryReplaced if the path no longer leads to the opened directory */
   readonly checkInPlace: () => void;
 };

@@ -3,14 +3,17 @@
  * (docs/internals/recovery.md). There are three states:
  *
  *   serving    the normal state
- *   behind     its store may lack writes that it served before, as after the loss of its disk, or
- *              it has missed a change of members. Serializable reads, watches and snapshots wait
- *              here until it has caught up.
+ *   behind     it has just started, has lost its disk, or has missed a change of members.
+ *              Serializable reads and watches wait here until it has caught up. If it does not know
+ *              its users yet, nearly all other requests wait too (admit/unknown-users.ts).
  *   conflict   a peer's data contradicts its own. It serves nothing until an operator acts.
  *
  * incarnation-guard.ts compares the member with its peers, and reports here what it finds. An
  * incarnation is the id of a data directory, which the leader records and admits
  * (include/incarnation.ts). docs/concepts/glossary.md defines history, ancestor and force.
+ *
+ * A restarted member has caught up once it has applied a read index (Raft thesis 6.4). After a clean
+ * stop its store has all that it ever served, so it also serves while no leader answers.
  *
  * Invariant: a member with a conflict is out of Raft, in this run and after every restart with a
  * protocol version that has incarnations.
@@ -23,6 +26,7 @@ import {
   type Conflict,
   DIRECTORY_CHECK_MS,
   type Evidence,
+  FOUNDING_WAIT_MS,
   type Incarnation,
   type LogIndex,
   MEMBER_TIMEOUT_MS,
@@ -64,6 +68,12 @@ const NO_DIRECTORY: OwnIncarnation = {
 const NO_LEADER_TEXT = ERRORS.get(ErrorCode.NoLeader)?.text;
 const BEHIND_DETAIL = `${NO_LEADER_TEXT}: this member has not caught up with its cluster`;
 
+/** The error text of a member with `--root-password-file`, until authentication is enabled. */
+export const AWAITS_ROOT_DETAIL: string = `${NO_LEADER_TEXT}: this member has not enabled authentication yet`;
+
+/** Milliseconds for which a cleanly stopped member waits for a leader: each peer dials it by then. */
+const LEADER_WAIT_MS = FOUNDING_WAIT_MS;
+
 /** What a Standing needs from its member. */
 export type StandingOptions = {
   readonly raft: core.Raft;
@@ -79,7 +89,7 @@ export type StandingOptions = {
   readonly onFatal: (cause: unknown) => void;
 };
 
-/** A request that waits for the member to catch up. */
+/** A request that waits for the member to catch up, or to know its users. */
 type HeldRequest = {
   readonly responder: Responder;
   readonly id: number;
@@ -100,12 +110,21 @@ export class Standing {
   #awaitedIndex: LogIndex = 0;
   /** The commit index at the start, until the store has reached it or has halted; then 0. */
   #replayEndIndex: LogIndex = 0;
+  /** The member was restarted, and has not been granted a read index since. */
+  #needsReadIndex: boolean;
+  /** Until when it is behind for that reason; undefined afterwards. */
+  #readIndexDueMs: number | undefined;
+  /** Whether the store was empty at the start. */
+  readonly #isNew: boolean;
+  #awaitsRoot: boolean;
+  /** Whether the member knew its users when `update` last ran. */
+  #knewUsers = false;
   /** When the directory was last checked to be at its path. */
   #placeCheckedMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: StandingOptions) {
     this.#options = options;
-    const { raft, directory, isStandalone } = options;
+    const { raft, store, directory, clock, isStandalone } = options;
     this.#bornId = directory.bornId ?? 0n;
     const { incarnation, isRejoining, isUpgraded } = this.own;
     const isRecorded =
@@ -119,7 +138,16 @@ export class Standing {
       raft.claim !== undefined && (isRejoining || !(isRecorded || isUpgraded || isStandalone));
     // Before a crash, the member has served entries that the store had not flushed.
     const commitIndex = core.commitIndex(raft);
-    if (commitIndex > options.store.applied().index) this.#replayEndIndex = commitIndex;
+    const position = { appliedIndex: store.applied().index, lastIndex: core.lastIndex(raft) };
+    if (commitIndex > position.appliedIndex) this.#replayEndIndex = commitIndex;
+    // The commit index is not synced, so only a leader knows how far those entries reach.
+    this.#needsReadIndex = position.lastIndex > 0;
+    if (this.#needsReadIndex) {
+      const waitMs = directory.wasStoppedAt(position) ? LEADER_WAIT_MS : Number.POSITIVE_INFINITY;
+      this.#readIndexDueMs = clock.nowMs() + waitMs;
+    }
+    this.#isNew = position.appliedIndex === 0;
+    this.#awaitsRoot = options.createsRoot === true && !store.auth.status().isEnabled;
     // A conflict from an earlier run stops the member again. Conflicts belong to the protocol with
     // incarnations, so a member without them ignores the file, as release 0.2 does.
     const conflict = raft.claim && directory.conflict();
@@ -157,7 +185,28 @@ export class Standing {
   /** Whether the store may lack writes that this member has served, or a change of members. */
   get isBehind(): boolean {
     const awaitsIndex = this.#awaitedIndex > 0 || this.#replayEndIndex > 0;
-    return this.#conflict === undefined && (this.#awaitsAdmission || awaitsIndex);
+    const awaitsLeader = this.#awaitsAdmission || this.#readIndexDueMs !== undefined;
+    return this.#conflict === undefined && (awaitsLeader || awaitsIndex);
+  }
+
+  /** Whether the member needs a read index to learn how far it must catch up. */
+  get needsReadIndex(): boolean {
+    return this.#needsReadIndex;
+  }
+
+  /** Whether the server is to enable authentication, and that has not happened since the start. */
+  get awaitsRoot(): boolean {
+    return this.#awaitsRoot;
+  }
+
+  /** Whether the store can decide what a caller may do. It may still be behind. */
+  get knowsUsers(): boolean {
+    if (this.#awaitsRoot || (this.#awaitsAdmission && this.#isNew)) return false;
+    // A member with a conflict gets no further, and an operator may need its data.
+    if (this.#conflict !== undefined) return true;
+    if (this.#replayEndIndex > 0) return false;
+    // The store of a directory that was never admitted may end before authentication was enabled.
+    return !this.#awaitsAdmission || this.#options.store.auth.status().isEnabled;
   }
 
   /** Whether no client has stored anything in the log or the store. */
@@ -227,12 +276,31 @@ export class Standing {
     this.#awaitedIndex = Math.max(this.#awaitedIndex, index);
   }
 
+  /** Takes note of a read index. The first one after a restart says how far to catch up. */
+  handleReadIndex(index: LogIndex): void {
+    if (!this.#needsReadIndex) return;
+    this.#needsReadIndex = false;
+    this.#readIndexDueMs = undefined;
+    this.awaitIndex(index);
+  }
+
+  /** Records a clean stop, unless the store may still lack writes from before a crash. */
+  noteStop(lastIndex: LogIndex): void {
+    if (this.#readIndexDueMs === Number.POSITIVE_INFINITY || this.#awaitedIndex > 0) return;
+    const { directory, store } = this.#options;
+    directory.noteStop({ appliedIndex: store.applied().index, lastIndex });
+  }
+
   /**
-   * Calls `serve` once the member is no longer behind, in order of arrival. Rejects request `id` if
-   * too many are waiting, or if it waits for MEMBER_TIMEOUT_MS.
+   * Calls `serve`, in order of arrival, once the member has caught up or has learnt its users.
+   * `serve` must check again what its request needs. Rejects request `id` if too many are waiting,
+   * or if it waits for MEMBER_TIMEOUT_MS.
    */
   hold(responder: Responder, id: number, serve: () => void): void {
-    assert(this.isBehind, 'a request waits only while the member is behind');
+    assert(this.isBehind || !this.knowsUsers, 'a request waits only until the member serves');
+    if (this.#conflict !== undefined) {
+      return responder.reject(id, ErrorCode.CorruptCluster, undefined);
+    }
     if (this.#held.count >= READS_WAITING_MAX) {
       return responder.reject(id, ErrorCode.TooManyRequests, undefined);
     }
@@ -249,7 +317,14 @@ export class Standing {
    */
   update(hasCaughtUp: () => boolean): void {
     if (this.isBehind) this.#checkProgress(hasCaughtUp);
-    while (this.#held.count > 0 && !this.isBehind) {
+    if (this.#awaitsRoot && this.#options.store.auth.status().isEnabled) this.#awaitsRoot = false;
+    const { knowsUsers } = this;
+    const isWaitOver = knowsUsers
+      ? !this.#knewUsers || !this.isBehind
+      : this.#conflict !== undefined;
+    this.#knewUsers = knowsUsers;
+    if (!isWaitOver) return;
+    for (let count = this.#held.count; count > 0; count -= 1) {
       const { responder, id, serve } = this.#held.shift()!;
       if (responder.isGone(id)) responder.reject(id, ErrorCode.Cancelled, undefined);
       else serve();
@@ -259,7 +334,13 @@ export class Standing {
   /** Rejects the requests that have waited too long, and checks the directory's path. */
   tick(nowMs: number): void {
     const { directory, onFatal } = this.#options;
-    this.rejectHeld(nowMs, ErrorCode.NoLeader, BEHIND_DETAIL);
+    this.rejectHeld(
+      nowMs,
+      ErrorCode.NoLeader,
+      this.#awaitsRoot ? AWAITS_ROOT_DETAIL : BEHIND_DETAIL,
+    );
+    if (nowMs >= (this.#readIndexDueMs ?? Number.POSITIVE_INFINITY))
+      this.#readIndexDueMs = undefined;
     if (nowMs - this.#placeCheckedMs < DIRECTORY_CHECK_MS) return;
     this.#placeCheckedMs = nowMs;
     if (this.#isConflictUnsaved) this.#saveConflict();

@@ -11,6 +11,7 @@
  *   promise          how long a restarted member must not vote, because its leader may hold a read
  *                    lease (read-lease-options.ts)
  *   running          exists from a start to a clean stop, only in etcd's layout (running-file.ts)
+ *   stopped          exists from a clean stop to the next start (stopped-file.ts)
  *   lock             keeps other processes and threads out (disk/directory-lock.ts)
  *   events           the server's recent log events (server/log/kept-events.ts)
  *   set-aside-TIME/  a discarded WAL, with or without its store; kvorum never deletes them
@@ -41,6 +42,7 @@ import { checkIdentity, type Identity, openIdentityFile } from './identity-file.
 import { asideName, moveAside, openIncarnationFile } from './incarnation-file.ts';
 import { openRunningFile } from './running-file.ts';
 import { openStandingFiles } from './standing-files.ts';
+import { openStoppedFile } from './stopped-file.ts';
 
 /** The path of a data directory, and the identity of the member that opens it. */
 export type DataDirectoryOptions = Identity & {
@@ -172,12 +174,14 @@ function openFiles(
   const incarnationFile = openIncarnationFile(path, guard);
   const standingFiles = openStandingFiles(path, guard);
   const identityFile = openIdentityFile(path, stored, options, guard);
+  const stopped = openStoppedFile(path);
   makeDirectory(walPath);
   // `wal/` has a pin of its own, because it can be deleted while the directory stays in place.
   let walPin = pinDirectory(walPath);
   const checkInPlace = (): void => guard(walPin.check);
-  // A full disk must not stop a start or a stop. Without `running`, only copies go undetected.
-  const changeRunning = (change: () => void): void =>
+  // A full disk must not stop a start or a stop. Without `running`, only copies go undetected,
+  // and without `stopped`, the member only waits for a leader.
+  const tryChange = (change: () => void): void =>
     ignoreFailure(() => {
       checkInPlace();
       guard(change);
@@ -191,6 +195,8 @@ function openFiles(
     // then missing on purpose, so a new one may be created.
     isNew: incarnationFile.wasMoving || (stored === undefined && !hasFiles(storePath)),
     ...standingFiles,
+    wasStoppedAt: stopped.wasStoppedAt,
+    noteStop: stopped.noteStop,
     incarnation: incarnationFile.own,
     saveIncarnation: incarnationFile.save,
     bornId: (stored ?? options).bornId,
@@ -206,7 +212,8 @@ function openFiles(
     confirm: () => {
       identityFile.write();
       incarnationFile.endMove();
-      if (running) changeRunning(running.write);
+      guard(stopped.remove);
+      if (running) tryChange(running.write);
     },
     setAside: (replacement, wallMs) => incarnationFile.moveData(replacement, asideName(wallMs)),
     setLogAside: (replacement, wallMs) => {
@@ -222,7 +229,8 @@ function openFiles(
       return join(path, name);
     },
     close: () => {
-      if (running) changeRunning(running.remove);
+      tryChange(stopped.write);
+      if (running) tryChange(running.remove);
       walPin.release();
       return release();
     },

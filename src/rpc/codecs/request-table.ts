@@ -458,7 +458,7 @@ export const REQUESTS = {
     request: maintenance.HASH_KV,
     reply: withHeader(maintenance.HASH_KV_REPLY),
     ...NODE_REQUEST,
-    admission: 'current-store',
+    admission: 'running-store',
     permission: 'root',
     audit: { name: 'endpoint-hashkv', isChange: false },
   },
@@ -470,11 +470,12 @@ export const REQUESTS = {
     permission: 'root',
     audit: { name: 'defrag', isChange: false },
   },
+  // It must work without a quorum. A client sends a linearizable read first, to get every write.
   [FrameType.SnapshotSave]: {
     request: SNAPSHOT_SAVE,
     reply: withHeader(SNAPSHOT_TOTALS),
     ...NODE_REQUEST,
-    admission: 'current-store',
+    admission: 'running-store',
     permission: 'root',
     audit: { name: 'snapshot-save', isChange: false },
   },

@@ -1,7 +1,7 @@
 /** An in-memory data directory: the WAL, the store and the metadata files. It survives restarts. */
 
 import type { Ancestor, Conflict, Mismatch, NodeId } from '../../../include/node.ts';
-import type { OwnIncarnation } from '../../node/standing/own-incarnation.ts';
+import type { OwnIncarnation, StopPosition } from '../../node/standing/own-incarnation.ts';
 import type { DataDirectory } from '../../node/start/data-directory.ts';
 import type { FaultDisk } from './fault-disk.ts';
 import type { MemoryLocation } from './memory-base.ts';
@@ -15,6 +15,7 @@ type MetadataFiles = {
   mismatch?: Mismatch | undefined;
   ancestors?: readonly Ancestor[];
   bornId?: bigint;
+  stop?: StopPosition | undefined;
 };
 
 /** A copy of a whole directory. */
@@ -70,6 +71,8 @@ export class SimDirectory {
   open(): DataDirectory {
     const path = this.#path;
     const metadata = this.#metadata;
+    const { stop } = metadata;
+    let notedStop: StopPosition | undefined;
     return {
       path,
       walPath: `${path}/wal`,
@@ -104,6 +107,11 @@ export class SimDirectory {
       saveBornId: (bornId) => {
         metadata.bornId = bornId;
       },
+      wasStoppedAt: ({ appliedIndex, lastIndex }) =>
+        stop?.appliedIndex === appliedIndex && stop.lastIndex === lastIndex,
+      noteStop: (position) => {
+        notedStop = position;
+      },
       checkInPlace: () => {},
       setLogAside: (own) => {
         metadata.own = own;
@@ -114,6 +122,7 @@ export class SimDirectory {
       },
       confirm: () => {
         metadata.hasIdentity = true;
+        metadata.stop = undefined;
       },
       setAside: (own) => {
         this.load({
@@ -123,7 +132,9 @@ export class SimDirectory {
         this.onSetAside();
         return `${path}/set-aside`;
       },
-      close: async () => {},
+      close: async () => {
+        metadata.stop = notedStop ?? metadata.stop;
+      },
     };
   }
 }

@@ -8,6 +8,7 @@ import { createLog } from '../../../../src/node/raft/log.ts';
 import { isStoreBlank, isUnusedAfter } from '../../../../src/node/standing/client-data.ts';
 import { encodeCommand } from '../../../../src/rpc/codecs/command.ts';
 import { enableAuth } from '../../../../src/server/bootstrap/enable-auth.ts';
+import { connectToOwnNode } from '../../../../src/server/bootstrap/member-client.ts';
 import { GrowingCluster } from '../../../support/node/growing-cluster.ts';
 
 function isUnused(command) {
@@ -42,8 +43,10 @@ t.test('the root that a server creates is no use, but any further change is', as
     (root) => root.put('key', ''),
   ];
   for (const change of changes) {
-    const cluster = await GrowingCluster.start(t, { createsRoot: true });
-    await enableAuth(cluster.client(), { password: 'secret', bcryptCost: 4 });
+    const cluster = await GrowingCluster.start(t, { createsRoot: true, secret: 'own' });
+    const { openStream } = cluster.nodes.get(0);
+    const own = connectToOwnNode({ endpoint: '127.0.0.1:1', secret: 'own', openOwn: openStream });
+    await enableAuth(own, { password: 'secret', bcryptCost: 4 }).finally(own.close);
     const {
       store,
       cluster: { standing },
