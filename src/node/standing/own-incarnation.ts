@@ -46,6 +46,10 @@ export type IncarnationStorage = {
   readonly ancestors: () => readonly Ancestor[];
   /** @throws NodeFault DirectoryUnusable */
   readonly saveAncestors: (ancestors: readonly Ancestor[]) => void;
+  /** Whether the directory was forced, and has not been started without the flag since. */
+  readonly isForceUsed: () => boolean;
+  /** @throws NodeFault DirectoryUnusable */
+  readonly saveForceUsed: (isUsed: boolean) => void;
   /** The born id (ClusterIds in include/standing.ts), as it was when the directory was opened. */
   readonly bornId?: bigint | undefined;
   /** @throws NodeFault DirectoryUnusable */

@@ -14,6 +14,7 @@ type MetadataFiles = {
   conflict?: Conflict | undefined;
   mismatch?: Mismatch | undefined;
   ancestors?: readonly Ancestor[];
+  isForceUsed?: boolean;
   bornId?: bigint;
   stop?: StopPosition | undefined;
 };
@@ -102,6 +103,10 @@ export class SimDirectory {
       ancestors: () => metadata.ancestors ?? [],
       saveAncestors: (ancestors) => {
         metadata.ancestors = ancestors;
+      },
+      isForceUsed: () => metadata.isForceUsed ?? false,
+      saveForceUsed: (isUsed) => {
+        metadata.isForceUsed = isUsed;
       },
       bornId: metadata.bornId,
       saveBornId: (bornId) => {
