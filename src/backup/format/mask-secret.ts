@@ -3,7 +3,7 @@
  * it, and its holder could act as any user of the running cluster. A restore drops it anyway.
  *
  * The mask has the secret's CRC-32, so the entry keeps its fingerprint and its file's digests. A
- * timeline whose earlier files hold the secret therefore continues. That reveals 32 of its 256 bits.
+ * timeline whose earlier files hold the secret therefore continues. The CRC reveals 32 of 256 bits.
  */
 
 import { crc32 } from 'node:zlib';

@@ -240,7 +240,7 @@ class Download {
       this.#readTimer = clock.after(READ_RETRY_MS, () => this.#read());
       return;
     }
-    const what = `the member cannot confirm that it has every acknowledged write (${error.message})`;
+    const what = `the member cannot confirm that its data is current (${error.message})`;
     const reason = `kvorum: no snapshot was saved: ${what}; ${RESCUE_REMEDY}`;
     this.fail(new KvorumError(ErrorCode.NoLeader, reason, { cause: error }));
   }

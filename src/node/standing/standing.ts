@@ -12,8 +12,8 @@
  * incarnation is the id of a data directory, which the leader records and admits
  * (include/incarnation.ts). docs/concepts/glossary.md defines history, ancestor and force.
  *
- * A restarted member has caught up once it has applied a read index (Raft thesis 6.4). After a clean
- * stop its store has all that it ever served, so it also serves while no leader answers.
+ * A restarted member has caught up once it has applied a read index (Raft thesis 6.4). After a
+ * clean stop its store has all that it ever served, so it also serves while no leader answers.
  *
  * Invariant: a member with a conflict is out of Raft, in this run and after every restart with a
  * protocol version that has incarnations.
@@ -69,9 +69,9 @@ const NO_LEADER_TEXT = ERRORS.get(ErrorCode.NoLeader)?.text;
 const BEHIND_DETAIL = `${NO_LEADER_TEXT}: this member has not caught up with its cluster`;
 
 /** The error text of a member with `--root-password-file`, until authentication is enabled. */
-export const AWAITS_ROOT_DETAIL: string = `${NO_LEADER_TEXT}: this member has not enabled authentication yet`;
+export const AWAITS_ROOT_DETAIL: string = `${NO_LEADER_TEXT}: authentication is not enabled yet`;
 
-/** Milliseconds for which a cleanly stopped member waits for a leader: each peer dials it by then. */
+/** Milliseconds for which a cleanly stopped member waits for a leader, which dials it by then. */
 const LEADER_WAIT_MS = FOUNDING_WAIT_MS;
 
 /** What a Standing needs from its member. */
