@@ -167,25 +167,17 @@ function openFiles(
 ): Omit<DataDirectory, 'isOpenToOthers'> {
   const walPath = join(path, 'wal');
   const storePath = join(path, 'store');
-  const running = options.volume && openRunningFile(path, options.volume.path);
   // openIncarnationFile may finish an interrupted move into a set-aside directory. The owner is
   // checked before that, so that another member's data stays untouched.
   const stored = checkIdentity(path, options);
   const incarnationFile = openIncarnationFile(path, guard);
   const standingFiles = openStandingFiles(path, guard);
   const identityFile = openIdentityFile(path, stored, options, guard);
-  const stopped = openStoppedFile(path);
   makeDirectory(walPath);
   // `wal/` has a pin of its own, because it can be deleted while the directory stays in place.
   let walPin = pinDirectory(walPath);
   const checkInPlace = (): void => guard(walPin.check);
-  // A full disk must not stop a start or a stop. Without `running`, only copies go undetected,
-  // and without `stopped`, the member only waits for a leader.
-  const tryChange = (change: () => void): void =>
-    ignoreFailure(() => {
-      checkInPlace();
-      guard(change);
-    });
+  const { markStart, markStop, ...runFiles } = openRunFiles(path, options, guard, checkInPlace);
   return {
     path,
     walPath,
@@ -195,8 +187,7 @@ function openFiles(
     // then missing on purpose, so a new one may be created.
     isNew: incarnationFile.wasMoving || (stored === undefined && !hasFiles(storePath)),
     ...standingFiles,
-    wasStoppedAt: stopped.wasStoppedAt,
-    noteStop: stopped.noteStop,
+    ...runFiles,
     incarnation: incarnationFile.own,
     saveIncarnation: incarnationFile.save,
     bornId: (stored ?? options).bornId,
@@ -206,14 +197,10 @@ function openFiles(
     saveFormat: (holds) => ignoreFailure(() => identityFile.saveFormat(holds)),
     promisedMs: readPromise(path),
     savePromise: (promisedMs) => writePromise(path, promisedMs, guard),
-    // The file `running` records its own inode, so it no longer matches in a copy that was put
-    // back (running-file.ts). Writing it again clears that mismatch.
-    acceptReturnedCopy: running?.isReturnedCopy ? running.write : undefined,
     confirm: () => {
       identityFile.write();
       incarnationFile.endMove();
-      guard(stopped.remove);
-      if (running) tryChange(running.write);
+      markStart();
     },
     setAside: (replacement, wallMs) => incarnationFile.moveData(replacement, asideName(wallMs)),
     setLogAside: (replacement, wallMs) => {
@@ -229,10 +216,47 @@ function openFiles(
       return join(path, name);
     },
     close: () => {
-      tryChange(stopped.write);
-      if (running) tryChange(running.remove);
+      markStop();
       walPin.release();
       return release();
+    },
+  };
+}
+
+/** The files that tell how the previous run ended. */
+type RunFiles = Pick<DataDirectory, 'wasStoppedAt' | 'noteStop' | 'acceptReturnedCopy'> & {
+  readonly markStart: () => void;
+  readonly markStop: () => void;
+};
+
+function openRunFiles(
+  path: string,
+  { volume }: DataDirectoryOptions,
+  guard: WriteGuard,
+  checkInPlace: () => void,
+): RunFiles {
+  const running = volume && openRunningFile(path, volume.path);
+  const stopped = openStoppedFile(path);
+  // A full disk must not stop a start or a stop. Without `running`, only copies go undetected, and
+  // without `stopped`, the member only waits for a leader.
+  const tryChange = (change: () => void): void =>
+    ignoreFailure(() => {
+      checkInPlace();
+      guard(change);
+    });
+  return {
+    wasStoppedAt: stopped.wasStoppedAt,
+    noteStop: stopped.noteStop,
+    // The file `running` records its own inode, so it no longer matches in a copy that was put
+    // back (running-file.ts). Writing it again clears that mismatch.
+    acceptReturnedCopy: running?.isReturnedCopy ? running.write : undefined,
+    markStart: () => {
+      guard(stopped.remove);
+      if (running) tryChange(running.write);
+    },
+    markStop: () => {
+      tryChange(stopped.write);
+      if (running) tryChange(running.remove);
     },
   };
 }

@@ -3,6 +3,7 @@
 import type { Ancestor, Conflict, Mismatch, NodeId } from '../../../include/node.ts';
 import type { OwnIncarnation, StopPosition } from '../../node/standing/own-incarnation.ts';
 import type { DataDirectory } from '../../node/start/data-directory.ts';
+import type { openStandingFiles } from '../../node/start/standing-files.ts';
 import type { FaultDisk } from './fault-disk.ts';
 import type { MemoryLocation } from './memory-base.ts';
 
@@ -92,22 +93,7 @@ export class SimDirectory {
       saveFormat: (holds) => {
         metadata.holdsIncarnations = holds;
       },
-      conflict: () => metadata.conflict,
-      saveConflict: (conflict) => {
-        metadata.conflict = conflict;
-      },
-      mismatch: () => metadata.mismatch,
-      saveMismatch: (mismatch) => {
-        metadata.mismatch = mismatch;
-      },
-      ancestors: () => metadata.ancestors ?? [],
-      saveAncestors: (ancestors) => {
-        metadata.ancestors = ancestors;
-      },
-      isForceUsed: () => metadata.isForceUsed ?? false,
-      saveForceUsed: (isUsed) => {
-        metadata.isForceUsed = isUsed;
-      },
+      ...standingFilesOf(metadata),
       bornId: metadata.bornId,
       saveBornId: (bornId) => {
         metadata.bornId = bornId;
@@ -142,4 +128,26 @@ export class SimDirectory {
       },
     };
   }
+}
+
+/** The counterpart of node/start/standing-files.ts. */
+function standingFilesOf(metadata: MetadataFiles): ReturnType<typeof openStandingFiles> {
+  return {
+    conflict: () => metadata.conflict,
+    saveConflict: (conflict) => {
+      metadata.conflict = conflict;
+    },
+    mismatch: () => metadata.mismatch,
+    saveMismatch: (mismatch) => {
+      metadata.mismatch = mismatch;
+    },
+    ancestors: () => metadata.ancestors ?? [],
+    saveAncestors: (ancestors) => {
+      metadata.ancestors = ancestors;
+    },
+    isForceUsed: () => metadata.isForceUsed ?? false,
+    saveForceUsed: (isUsed) => {
+      metadata.isForceUsed = isUsed;
+    },
+  };
 }

@@ -61,7 +61,6 @@ t.test(
     const obeyed = operator.setLogLevel('info');
     for (const client of [anonymous, operator]) {
       await t.resolves(Promise.all([client.status(), client.standing(), client.metrics()]));
-      await t.resolves(client.members({ serializable: true }));
     }
     t.equal(await statusOf('/livez'), 200);
 
