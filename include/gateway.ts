@@ -47,16 +47,16 @@ export function etcdRelease(version: string): EtcdRelease | undefined {
 
 /** HTTP access rules of a gateway; `*` allows all (etcd's --cors and --host-whitelist). */
 export type AccessRules = {
-  /** Allowed CORS origins, such as `https://example.com`. */
+  /** Other origins whose pages may send requests, such as `https://example.com`. */
   readonly origins: readonly string[];
-  /** Allowed Host header values, without a port. */
+  /** Host names under which a browser is served, besides IP addresses and `localhost`. */
   readonly hosts: readonly string[];
   /** Whether etcd's API is served as JSON. */
   readonly hasJson: boolean;
 };
 
-/** The default access rules, which allow everything. */
-export const OPEN_ACCESS: AccessRules = { origins: ['*'], hosts: ['*'], hasJson: true };
+/** The default access rules, which allow no other origin and no further host name. */
+export const DEFAULT_ACCESS: AccessRules = { origins: [], hosts: [], hasJson: true };
 
 /** Maximum bytes of a gRPC request message (etcd's --max-request-bytes plus 512 KiB). */
 export const MESSAGE_BYTES_MAX = 2_097_152;

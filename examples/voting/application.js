@@ -59,6 +59,7 @@ export function createApplication(sessions) {
   ];
 
   async function handle(request, response) {
+    checkOrigin(request);
     const { pathname } = new URL(request.url, 'http://localhost');
     const file = request.method === 'GET' && FILES.get(pathname);
     if (file) return sendFile(response, ...file);
@@ -95,6 +96,16 @@ export function createApplication(sessions) {
       sendJson(response, status, { error: error.message });
     });
   };
+}
+
+/** Rejects what a page of another site makes a browser send. Such a POST needs no preflight. */
+function checkOrigin({ headers: { origin, host }, socket }) {
+  if (origin !== undefined && origin.replace(/^https?:\/\//, '') !== host)
+    throw new HttpError(403, `requests from ${origin} are not allowed`);
+  // Under any other name, a page whose DNS record points to loopback would have the same origin.
+  const isLoopback = ['127.0.0.1', '::1'].includes(socket.server.address().address);
+  if (isLoopback && !/^(localhost|127\.0\.0\.1|\[::1\])(:\d+)?$/.test(host))
+    throw new HttpError(421, `${host} is not served on loopback: use localhost, or set --host`);
 }
 
 /** Validates the body of a request to create a session. */

@@ -9,7 +9,7 @@
 
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { type AccessRules, type EtcdRelease, OPEN_ACCESS } from '../../include/gateway.ts';
+import type { AccessRules, EtcdRelease } from '../../include/gateway.ts';
 import { ENVELOPE_BYTES } from '../../include/limits.ts';
 import type { Log } from '../../include/log.ts';
 import { ErrorCode, KvorumError } from '../../include/rpc.ts';
@@ -71,8 +71,7 @@ export type DispatcherOptions = {
   readonly release: EtcdRelease;
   readonly traffic: ClientTraffic;
   readonly outboxes: Outboxes;
-  /** HTTP access rules. Defaults to OPEN_ACCESS. */
-  readonly access?: AccessRules | undefined;
+  readonly access: AccessRules;
   /** Handler for paths under `/v2`. Omitted if the v2 API is disabled. */
   readonly v2?: HttpServerOptions['v2'];
   /** Whether native clients are relayed to the node. A metrics port must not serve them. */
@@ -120,9 +119,8 @@ export class ConnectionDispatcher {
     this.#keepAlive = new KeepAlive(options.clock, limits);
     this.#rejections = new RejectionLog(options.clock, options.log);
     this.#timeouts = new RequestTimeouts(options.clock);
-    this.#http1 = new Http1Server(this.#options.outboxes, this.#timeouts, (exchange) =>
-      this.#onExchange(exchange),
-    );
+    const onExchange = (exchange: Exchange): void => this.#onExchange(exchange);
+    this.#http1 = new Http1Server(options.outboxes, this.#timeouts, onExchange, options.access);
     this.#fastHttp1 = options.v2 === undefined ? undefined : this.#createFastHttp1();
     this.#flushQueue = new FlushQueue(options.clock);
     this.#closeQueue = new CloseQueue(options.clock);
@@ -291,8 +289,8 @@ export class ConnectionDispatcher {
   }
 
   #onExchange(exchange: Exchange): void {
-    const { clock, methods, pages, release, v2, tls, access = OPEN_ACCESS } = this.#options;
-    if (!admit(access, tls?.client !== undefined, exchange)) return;
+    const { clock, methods, pages, release, v2, access } = this.#options;
+    if (!admit(access, exchange)) return;
     const { hasJson } = access;
     serveHttp({ methods, pages, budget: this.#budget, clock, hasJson, release, v2 }, exchange);
   }

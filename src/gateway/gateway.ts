@@ -6,6 +6,7 @@
 import { createServer } from 'node:net';
 import {
   type AccessRules,
+  DEFAULT_ACCESS,
   ETCD_VERSION,
   type EtcdRelease,
   etcdRelease,
@@ -64,7 +65,7 @@ export type GatewayOptions = NodeClientOptions & {
   readonly release?: EtcdRelease | undefined;
   /** Whether to serve the web UI at /ui/. */
   readonly hasUi?: boolean | undefined;
-  /** HTTP access rules. Defaults to OPEN_ACCESS. */
+  /** HTTP access rules. Defaults to DEFAULT_ACCESS. */
   readonly access?: AccessRules | undefined;
   /** Exports a trace span per sampled call. Tracing is off if omitted. */
   readonly tracer?: Tracer | undefined;
@@ -84,7 +85,7 @@ export type Gateway = {
 export async function startGateway(options: GatewayOptions): Promise<Gateway> {
   const node = new NodeClient(options);
   const leaderMonitor = new LeaderMonitor(node, options.electionMs);
-  const { clock, log, tls, access, tracer, place = singleThreadSlot() } = options;
+  const { clock, log, tls, access = DEFAULT_ACCESS, tracer, place = singleThreadSlot() } = options;
   const counts = new SharedCounters(place);
   const siblings = new Siblings(place, options.clock);
   const meters = new CallMeters(options.clock, counts);
@@ -121,6 +122,7 @@ export async function startGateway(options: GatewayOptions): Promise<Gateway> {
     ...common,
     methods: new Methods(leaderMonitor, meters),
     pages: metricsPages(operatorPages),
+    access,
   });
   const servers = options.listens.map((address) => {
     const { accept } = address.isForMetrics === true ? metricsDispatcher : dispatcher;

@@ -239,7 +239,6 @@ t.test('unknown and contradictory values are rejected', async (t) => {
     [`${GIT_OPS},tls.existingSecret=`, 'set tls.existingSecret'],
     [`${GIT_OPS},forceNewCluster=db-kvorum-0`, 'set forceToken'],
     ['prometheusRule.enabled=true', 'needs serviceMonitor.enabled'],
-    ['config.cors={}', 'empty list'],
     ['replicas=0', 'replicas'],
     ['tls.certManager.issuerRef.name=ca', 'not both'],
     ['tls.enabled=false', 'no effect without tls.enabled'],

@@ -101,7 +101,7 @@ function textOf(name: SettingName, value: unknown, origin: string, document: Doc
   if (!isSeq(value) || type.kind !== 'list') return scalarText(value);
   const items = value.items.map((item) => scalarText(resolve(item, document)));
   const text = items.filter((item) => item !== '').join(',');
-  // Falling back to the default would turn `cors: []` into "allow every origin".
+  // Falling back to the default would replace the user's empty list with another one.
   if (text === '' && initial !== undefined) throw wrongType('an empty list');
   return text;
 }

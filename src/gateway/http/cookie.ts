@@ -8,6 +8,7 @@
 
 import { type ForwardedPrincipal, TOKEN_BYTES_MAX } from '../../../include/rpc.ts';
 import { principalFromToken } from '../calls/principal.ts';
+import { isCrossOrigin } from './access-rules.ts';
 import { type Exchange, respondText, respondWith } from './exchange.ts';
 
 const NAME = 'kvorum';
@@ -20,15 +21,6 @@ export function cookieToken(exchange: Pick<Exchange, 'header' | 'path'>): string
   if (!exchange.path.startsWith('/ui/') || isCrossOrigin(exchange)) return undefined;
   const pairs = (exchange.header('cookie') ?? '').split(/; */);
   return pairs.find((pair) => pair.startsWith(`${NAME}=`))?.slice(NAME.length + 1);
-}
-
-/** Returns true if the browser's headers show a cross-origin request. */
-function isCrossOrigin(exchange: Pick<Exchange, 'header'>): boolean {
-  const site = exchange.header('sec-fetch-site');
-  if (site !== undefined) return site !== 'same-origin' && site !== 'none';
-  const origin = exchange.header('origin');
-  const host = exchange.header('host') ?? exchange.header(':authority');
-  return origin !== undefined && origin.replace(/^https?:\/\//, '') !== host;
 }
 
 /** Returns the principal named by the cookie, or else by the `authorization` header. */

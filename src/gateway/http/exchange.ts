@@ -71,19 +71,12 @@ export type Exchange = {
 /** The content type of plain text. */
 export const TEXT_TYPE = 'text/plain; charset=utf-8';
 
-/** etcd's default CORS headers. */
-export const CORS_HEADERS: HttpHeaders = {
-  'access-control-allow-headers': 'accept, content-type, authorization',
-  'access-control-allow-methods': 'POST, GET, OPTIONS, PUT, DELETE',
-  'access-control-allow-origin': '*',
-};
-
 /** A rate limit admits requests again within a second, unless a large response holds it back. */
-const TOO_MANY_HEADERS: HttpHeaders = { ...CORS_HEADERS, 'retry-after': '1' };
+const TOO_MANY_HEADERS: HttpHeaders = { 'retry-after': '1' };
 
 /** Returns the headers that every response with this status has. */
 export function headersOfStatus(status: number): HttpHeaders {
-  return status === 429 ? TOO_MANY_HEADERS : CORS_HEADERS;
+  return status === 429 ? TOO_MANY_HEADERS : {};
 }
 
 /** Sends a complete response. */

@@ -1,15 +1,18 @@
 /** Serves HTTP/1.1 with node:http, on sockets whose first bytes have already been read. */
 
-import { createServer, IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import { createServer, IncomingMessage, type Server, type ServerResponse, STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
+import { type AccessRules, DEFAULT_ACCESS } from '../../../include/gateway.ts';
 import { Outbox, type Outboxes } from '../calls/outbox.ts';
 import { HEADER_LIST_BYTES_MAX } from '../http2/hpack.ts';
+import { findRejection, type Rejection } from './access-rules.ts';
 import {
   backlogOf,
   type Exchange,
   type ExchangeListener,
   type HttpHeaders,
   splitTarget,
+  TEXT_TYPE,
 } from './exchange.ts';
 import {
   type ExpectedInput,
@@ -25,6 +28,21 @@ function wantsWebSocket({ method, url = '', headers }: IncomingMessage): boolean
   return (
     isRequested && /^\/v3(beta)?\//.test(url) && !/\/\/|\/\.\.?(\/|$)/.test(splitTarget(url).path)
   );
+}
+
+function headerOf({ headers }: IncomingMessage, name: string): string | undefined {
+  const value = headers[name];
+  return Array.isArray(value) ? value[0] : value;
+}
+
+function rejectUpgrade(socket: Socket, { status, text }: Rejection): void {
+  const lines = [
+    `HTTP/1.1 ${status} ${STATUS_CODES[status]}`,
+    `Content-Type: ${TEXT_TYPE}`,
+    `Content-Length: ${Buffer.byteLength(text)}`,
+    'Connection: close',
+  ];
+  socket.end([...lines, '', text].join('\r\n'), () => socket.destroy());
 }
 
 /**
@@ -57,6 +75,7 @@ export class Http1Server {
     outboxes: Outboxes,
     timeouts: RequestTimeouts,
     onExchange: (exchange: Exchange) => void,
+    access: AccessRules = DEFAULT_ACCESS,
   ) {
     this.#timeouts = timeouts;
     this.#outboxes = outboxes;
@@ -71,6 +90,8 @@ export class Http1Server {
     );
     this.#server.on('upgrade', (request: IncomingMessage, socket: Socket, head: Buffer) => {
       socket.on('error', () => undefined); // 'close' follows
+      const rejection = findRejection(access, { header: (name) => headerOf(request, name) });
+      if (rejection !== undefined) return rejectUpgrade(socket, rejection);
       void import('./web-socket.ts').then(({ openWebSocket }) => {
         openWebSocket(request, socket, head, outboxes, (webSocket) => {
           this.#forget(socket);
@@ -201,8 +222,7 @@ class Http1Exchange implements Exchange {
   }
 
   header(name: string): string | undefined {
-    const value = this.#request.headers[name];
-    return Array.isArray(value) ? value[0] : value;
+    return headerOf(this.#request, name);
   }
 
   respond(status: number, headers: HttpHeaders): void {

@@ -15,7 +15,7 @@ import { type Endpoint, parseEndpoint } from '../../client/routing/endpoint.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import type { Caller } from '../calls/principal.ts';
 import { cookiePrincipal } from '../http/cookie.ts';
-import { CORS_HEADERS, type Exchange, IDLE_LISTENER } from '../http/exchange.ts';
+import { type Exchange, IDLE_LISTENER } from '../http/exchange.ts';
 import { checkObservePermission, isDenial } from './observe-permission.ts';
 import { type MemberObservation, RaftViews } from './raft-views.ts';
 import { respondJsonError } from './respond-json.ts';
@@ -83,7 +83,7 @@ export class LivePage {
     if (rejection !== undefined && isDenial(rejection))
       return respondJsonError(exchange, rejection);
     const headers = { 'content-type': 'application/x-ndjson', 'cache-control': 'no-store' };
-    exchange.respond(200, { ...CORS_HEADERS, ...headers });
+    exchange.respond(200, headers);
     this.#viewers.set(exchange, { caller, isAuthorized: rejection === undefined });
     this.#timer ??= this.#node.clock.every(STEP_MS, () => this.#step());
   }

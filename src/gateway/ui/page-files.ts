@@ -47,7 +47,8 @@ async function serveFile(
   const headers: HttpHeaders = {
     'content-type': TYPES[name.slice(name.lastIndexOf('.') + 1)]!,
     'content-security-policy': POLICY,
-    'referrer-policy': 'no-referrer',
+    // With `no-referrer`, some browsers send the UI's own requests with the Origin `null`.
+    'referrer-policy': 'same-origin',
     'x-content-type-options': 'nosniff',
     'cache-control': 'no-cache',
   };

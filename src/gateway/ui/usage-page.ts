@@ -16,7 +16,7 @@ import { scanUsage } from '../../client/operations/usage.ts';
 import { statusOfError } from '../calls/call.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import { cookiePrincipal } from '../http/cookie.ts';
-import { CORS_HEADERS, type Exchange, IDLE_LISTENER } from '../http/exchange.ts';
+import { type Exchange, IDLE_LISTENER } from '../http/exchange.ts';
 import { readCount } from './query-count.ts';
 import { respondJsonError } from './respond-json.ts';
 
@@ -24,7 +24,6 @@ import { respondJsonError } from './respond-json.ts';
 const PROGRESS_MS = 500;
 
 const HEADERS = {
-  ...CORS_HEADERS,
   'content-type': 'application/x-ndjson',
   'cache-control': 'no-store',
 };

@@ -12,7 +12,7 @@ import type { ForwardedPrincipal, V2Reply } from '../../../include/rpc.ts';
 import { V2Wait, type V2WaitSink } from '../../client/operations/v2-wait.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import type { PendingRequests } from '../calls/pending-requests.ts';
-import { CORS_HEADERS, type Exchange } from '../http/exchange.ts';
+import type { Exchange } from '../http/exchange.ts';
 import { keysErrorOf, keysHeaders, respondKeysError } from './errors.ts';
 import { showEvent } from './event-json.ts';
 import type { StoreCounts } from './stats.ts';
@@ -38,7 +38,7 @@ export function startWait(call: WaitCall, target: WaitTarget): void {
   let hasHead = false;
   const begin = ({ index, logIndex, term }: V2Reply): void => {
     hasHead = true;
-    exchange.respond(200, { ...CORS_HEADERS, ...keysHeaders(clusterId, index, logIndex, term) });
+    exchange.respond(200, keysHeaders(clusterId, index, logIndex, term));
   };
   wait(call, target, {
     onWaiting: (reply) => {

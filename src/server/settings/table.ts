@@ -395,14 +395,13 @@ const CLIENT_PORT_SETTINGS = inGroup(SettingGroup.ClientPort, {
   },
   cors: {
     type: listOf(text('an origin'), 'a list of origins'),
-    default: ['*'],
     description:
-      'Origins allowed to make cross-origin (CORS) requests, such as https://example.com',
+      'Other origins whose web pages may send requests (CORS), such as https://example.com; * allows all',
   },
   'host-whitelist': {
     type: listOf(text('a host name'), 'a list of host names'),
-    default: ['*'],
-    description: 'Host names accepted in the Host header of plaintext HTTP requests',
+    description:
+      'Host names under which browsers are served, besides IP addresses, localhost and advertised names; * allows all',
   },
   'max-concurrent-streams': {
     type: integer(1, 2 ** 32 - 1),

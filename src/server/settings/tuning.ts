@@ -137,7 +137,7 @@ function readGateway(settings: ServerSettings): GatewayConfig {
   return {
     threadCount: get('gateway-threads'),
     connectionsMax: readConnectionLimits(settings, 'client-port-connections'),
-    access: { origins: get('cors'), hosts: get('host-whitelist'), hasJson: true },
+    access: { origins: get('cors') ?? [], hosts: get('host-whitelist') ?? [], hasJson: true },
     tracing: readTracing(settings),
     hasUi: !get('no-ui'),
     hasV2: !get('no-v2'),

@@ -1,6 +1,7 @@
 /** Creates the front-end threads that a server's configuration asks for: the gateway and DNS. */
 
 import { randomBytes } from 'node:crypto';
+import type { AccessRules } from '../../../include/gateway.ts';
 import type { Log } from '../../../include/log.ts';
 import type { NodeId } from '../../../include/node.ts';
 import type { ServerAddresses, ServerConfig, ServerUrl } from '../../../include/server.ts';
@@ -83,6 +84,7 @@ async function createGateway(
     ...gateway,
     kind: 'gateway',
     listens,
+    access: accessRulesOf(config),
     advertised: advertisedBy(config),
     stateVersion: node.stateVersion,
     electionMs: config.electionMs,
@@ -95,6 +97,13 @@ async function createGateway(
   return tolerateOpenFailure(thread, (reason) =>
     node.log.warn('client port not served', { reason }),
   );
+}
+
+/** A browser is also served under the names that the member advertises. */
+function accessRulesOf(config: ServerConfig): AccessRules {
+  const { access } = config.gateway;
+  const urls = [...config.advertiseClientUrls, ...config.advertisePeerUrls];
+  return { ...access, hosts: [...access.hosts, ...urls.map(({ host }) => host)] };
 }
 
 /** Returns what the member publishes on every start, if it does. */

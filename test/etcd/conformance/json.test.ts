@@ -150,10 +150,8 @@ function ask(endpoint: string, { path, body, method = 'POST', headers }: Asked):
 
 /** Returns the parts of a response that are compared. */
 function comparable(told: Told, ignores: readonly string[]): object {
-  const names = [
-    ...['content-type', 'grpc-metadata-content-type', 'allow', 'access-control-allow-origin'],
-    ...['access-control-allow-methods', 'access-control-allow-headers', 'location'],
-  ];
+  // Unlike etcd, kvorum sends CORS headers only to the origins in --cors.
+  const names = ['content-type', 'grpc-metadata-content-type', 'allow', 'location'];
   const headers = names
     .filter((name) => !ignores.includes(name))
     .map((name) => [name, told.headers[name]]);

@@ -41,11 +41,6 @@
 {{- if and (hasKey .Values "enabled") (not .Values.enabled) }}
 {{- fail "enabled=false has no effect unless a parent chart names it in the dependency's `condition`" }}
 {{- end }}
-{{- range $key, $value := pick (.Values.config | default dict) "cors" "host-whitelist" }}
-{{- if and (kindIs "slice" $value) (not (join "" $value | trim)) }}
-{{- fail (printf "config.%s is an empty list, which would allow everything: list at least one name" $key) }}
-{{- end }}
-{{- end }}
 {{- if .Values.gitOps }}{{ include "kvorum.validateGitOps" . }}{{ end }}
 {{- include "kvorum.validateChange" . }}
 {{- end -}}

@@ -92,7 +92,7 @@ for (const [content, message] of [
   ['data-dir: [a, b]', ':1: data-dir is a list: expected a directory path'],
   ['cert-file:\n  path: a', ':1: cert-file is a map: expected a file path'],
   ['id: 1\nname:\u00a0a', ':2: a no-break space follows the colon'],
-  ['cors: []', ':1: cors is an empty list: expected a list of origins'],
+  ['protected-prefixes: []', ':1: protected-prefixes is an empty list: expected '],
   ['cors: *', ':1: invalid YAML: '],
   ['cors: *.example', ':1: cors is an alias without an anchor'],
   ['listen: nowhere', ':1: listen: bad endpoint "nowhere"'],

@@ -1,7 +1,7 @@
 /** The table of settings, and the help and defaults that are derived from it. */
 
 import t from 'tap';
-import { OPEN_ACCESS } from '../../../../include/gateway.ts';
+import { DEFAULT_ACCESS } from '../../../../include/gateway.ts';
 import { QUOTA_BYTES, QUOTA_BYTES_MAX } from '../../../../include/kvstore.ts';
 import { LIMITS } from '../../../../include/limits.ts';
 import { MAINTENANCE_DEFAULTS } from '../../../../include/node.ts';
@@ -24,7 +24,7 @@ t.test('every default, as the help prints it, is a valid value that means the sa
 
 t.test('the defaults are those of a node that is given no options', async (t) => {
   const { limits, maintenance, gateway } = tuningOf({});
-  t.strictSame([limits, maintenance, gateway.access], [LIMITS, MAINTENANCE_DEFAULTS, OPEN_ACCESS]);
+  t.strictSame([limits, maintenance, gateway.access], [LIMITS, MAINTENANCE_DEFAULTS, DEFAULT_ACCESS]);
 });
 
 t.test('serve has a flag for every setting, and dev for the shared ones', async (t) => {
