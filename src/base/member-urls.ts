@@ -25,6 +25,14 @@ export function parseMemberUrls(urls: readonly string[] = []): MemberUrl[] {
   return urls.flatMap((url) => parseMemberUrl(url) ?? []);
 }
 
+/** Returns where a member serves native clients: at its client URL if it has published one. */
+export function servingAddressOf(
+  member: Pick<MemberRecord, 'address' | 'port'> & MemberUrls,
+): Pick<MemberRecord, 'address' | 'port'> {
+  const { address, port } = parseMemberUrls(member.clientUrls)[0] ?? member;
+  return { address, port };
+}
+
 /** Returns the lists of URLs that are not empty, to be spread into a record or a step. */
 export function urlsOf(
   lists: { readonly [List in keyof MemberUrls]?: MemberUrls[List] | undefined },

@@ -38,6 +38,7 @@ import { assert } from '../base/assert.ts';
 import type { Clock } from '../base/clock.ts';
 import { messageOf } from '../base/errors.ts';
 import { hardMemoryBudget, memoryBudget } from '../base/memory.ts';
+import { servingAddressOf } from '../base/member-urls.ts';
 import { counter } from '../base/metrics.ts';
 import type { Random } from '../base/random.ts';
 import type { Store } from '../kvstore/store.ts';
@@ -65,6 +66,7 @@ import {
 import { Authenticator, type AuthenticatorOptions } from './admit/authenticator.ts';
 import { serveClient } from './admit/client-connection.ts';
 import { Forwarder } from './admit/forwarder.ts';
+import { restrictToPeerRequests } from './admit/peer-port.ts';
 import { lineageOf } from './admit/standing.ts';
 import type { Member } from './member/member.ts';
 import { networkFamilies } from './metrics/network-families.ts';
@@ -93,7 +95,8 @@ export type NetworkOptions = {
   readonly port: number;
   /**
    * The listen URLs, in place of that address. A member that has them uses TLS according to each
-   * URL's scheme, also when it dials. Otherwise `tls` decides for all peers.
+   * URL's scheme, also when it dials. Otherwise `tls` decides for all peers. Such a member serves
+   * clients only through its gateway (admit/peer-port.ts).
    */
   readonly listeners?: readonly PeerListener[] | undefined;
   /** Whether to open the port. If false, the node is reachable only from within its process. */
@@ -206,7 +209,7 @@ export class Network {
    */
   async open(): Promise<void> {
     const { clusterId, selfId, clock, log, protocolVersion } = this.#options;
-    const { connectionsMax, limits, tls, secret } = this.#options;
+    const { connectionsMax, limits, tls, secret, listeners } = this.#options;
     const member = this.#member;
     assert(member !== undefined, 'a member is attached before the network opens');
     const incoming = new IncomingSnapshots(member);
@@ -243,7 +246,10 @@ export class Network {
       clusterVersion: () => member.background.logTrim.versionMin,
       isMember: (id) => member.raft.progress.has(id),
       wasRemoved: (id) => wasRemoved(member.store.applied().configuration, id),
-      onClient: (connection: Connection) => serveClient(member, connection, gate, forwarder),
+      onClient: (connection: Connection) => {
+        serveClient(member, connection, gate, forwarder);
+        if (listeners !== undefined && !connection.local) restrictToPeerRequests(connection);
+      },
       onPeer: (id) => this.#peers.get(id)?.link.wake(),
       onMessage: this.#receive,
       onReport: (from, report) => {
@@ -329,7 +335,7 @@ export class Network {
     const others = raft.configuration.voters.filter((id) => id !== raft.id && id !== raft.leader);
     const ids = raft.leader === raft.id ? others : [...others, raft.leader];
     const records = ids.map((id) => membership.record(id)).filter((record) => record !== undefined);
-    return records.map(({ id, address, port }) => ({ leaderId: id, address, port }));
+    return records.map((record) => ({ leaderId: record.id, ...servingAddressOf(record) }));
   }
 
   /**

@@ -32,7 +32,10 @@ export type MemberTransportOptions = {
 
 /** A member's transport. `open` connects in the Client role. */
 export type MemberTransport = ClientTransport & {
-  /** Set if the peer transport does not satisfy other nodes' TLS requirements for clients. */
+  /**
+   * Set for a member, because a peer URL serves only members, and for a joining server whose peer
+   * transport does not satisfy other nodes' TLS requirements for clients.
+   */
   readonly memberRole: MemberRole | undefined;
 };
 
@@ -48,14 +51,13 @@ export function openMemberTransport(
     openOwn !== undefined && address === own.host && port === own.port;
   const openPeer: OpenStream = (address, port) =>
     peers.open(address, port, isSecureAt?.(address, port));
+  const needsRole = asClient !== undefined || (nodeId !== NO_NODE && openOwn !== undefined);
   return {
     open: (address, port) =>
       isOwn(address, port) ? openOwn!() : (asClient?.open ?? openPeer)(address, port),
-    memberRole: asClient && {
-      nodeId,
-      openStream: openPeer,
-      appliesTo: ({ host, port }) => !isOwn(host, port),
-    },
+    memberRole: needsRole
+      ? { nodeId, openStream: openPeer, appliesTo: ({ host, port }) => !isOwn(host, port) }
+      : undefined,
     close: () => {
       peers.close();
       asClient?.close();

@@ -2,7 +2,7 @@
 
 import type { Client } from '../../../include/client.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
-import { shownUrls } from '../../base/member-urls.ts';
+import { parseMemberUrls, shownUrls } from '../../base/member-urls.ts';
 import { type DiscoveredNode, discoverNodes } from '../../client/operations/discovery.ts';
 import { formatEndpoint } from '../../client/routing/endpoint.ts';
 import type { Invocation } from './context.ts';
@@ -39,6 +39,24 @@ export async function surveyMembers(client: Client): Promise<readonly Discovered
   const nodes = await surveyNodes(client);
   const members = nodes.filter(({ nodeId }) => nodeId !== undefined);
   return members.length > 0 ? members : nodes;
+}
+
+/**
+ * Replaces the peer addresses in a survey with client URLs, for the members that have published
+ * one. Their peer URLs report a status, but serve no other request. Given endpoints are kept.
+ */
+export async function atClientUrls(
+  client: Client,
+  nodes: readonly DiscoveredNode[],
+): Promise<readonly DiscoveredNode[]> {
+  const isGiven = ({ endpoint }: DiscoveredNode): boolean => client.endpoints.includes(endpoint);
+  if (nodes.every(isGiven)) return nodes;
+  const { members } = await client.members({ serializable: true });
+  return nodes.map((node) => {
+    const [url] = parseMemberUrls(members.find(({ id }) => id === node.nodeId)?.clientUrls);
+    if (url === undefined || isGiven(node)) return node;
+    return { ...node, endpoint: formatEndpoint(url.address, url.port) };
+  });
 }
 
 /**

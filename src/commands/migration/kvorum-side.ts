@@ -10,7 +10,7 @@ import { UnavailableError } from '../../base/retry.ts';
 import { saveDatabase } from '../../etcd/store/export.ts';
 import { memberIdOf } from '../../gateway/calls/member-id.ts';
 import { whenAborted } from '../line/interrupts.ts';
-import { surveyNodes } from '../line/survey.ts';
+import { atClientUrls, surveyNodes } from '../line/survey.ts';
 import type { Side, Write } from './side.ts';
 
 /** Concurrent writes share one WAL fsync. Going beyond this many gains little. */
@@ -53,7 +53,8 @@ export function createKvorumSide(client: Client): Side {
 /** Downloads from the member that has just served a linearizable read, and so lacks no write. */
 async function download(client: Client, onChunk: (chunk: Buffer) => void): Promise<void> {
   const { nodeId } = await client.range(FIRST_KEY, { countOnly: true });
-  const node = (await surveyNodes(client)).find(({ status }) => status?.nodeId === nodeId);
+  const nodes = await atClientUrls(client, await surveyNodes(client));
+  const node = nodes.find(({ status }) => status?.nodeId === nodeId);
   if (node === undefined) throw new UnavailableError(`node ${nodeId} does not respond`);
   await saveDatabase(createSystemClock(), memberIdOf, (format) =>
     client.snapshot(async (chunk) => onChunk(chunk), { endpoint: node.endpoint, format }),

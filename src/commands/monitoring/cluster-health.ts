@@ -12,7 +12,7 @@ import {
 } from '../line/context.ts';
 import { ReportedFailure } from '../line/errors.ts';
 import { untilInterrupted } from '../line/interrupts.ts';
-import { clientUrlsOf, surveyMembers } from '../line/survey.ts';
+import { atClientUrls, clientUrlsOf, surveyMembers } from '../line/survey.ts';
 import { hexId } from '../printers/printer.ts';
 import { checkHealth } from './endpoint.ts';
 
@@ -72,7 +72,8 @@ async function printHealth(context: CommandContext, invocation: Invocation): Pro
 }
 
 async function findTargets({ client, scheme }: Invocation): Promise<Target[]> {
-  return (await surveyMembers(client)).map(({ endpoint, nodeId, error }) => ({
+  const nodes = await atClientUrls(client, await surveyMembers(client));
+  return nodes.map(({ endpoint, nodeId, error }) => ({
     id: nodeId === undefined ? '?' : hexId(nodeId),
     url: `${scheme}://${endpoint}`,
     error,

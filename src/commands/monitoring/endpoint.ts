@@ -16,7 +16,7 @@ import { CommandError, ExitCode, ReportedFailure } from '../line/errors.ts';
 import { integerFlag, TAKES } from '../line/flag-values.ts';
 import { awaitTask } from '../line/long-task.ts';
 import type { Flags } from '../line/settings.ts';
-import { clientUrlsOf, surveyMembers } from '../line/survey.ts';
+import { atClientUrls, clientUrlsOf, surveyMembers } from '../line/survey.ts';
 import type { EndpointHealth, EndpointStatus } from '../printers/printer.ts';
 
 /** Flags of `kvorum endpoint`. */
@@ -173,7 +173,7 @@ export async function chooseEndpoints(invocation: Invocation, cluster: boolean):
   const { client, settings, isEtcdctl } = invocation;
   if (!cluster) return [...(isEtcdctl ? settings.endpoints : client.endpoints)];
   if (isEtcdctl) return [...(await clientUrlsOf(invocation)).values()].flat();
-  return (await surveyMembers(client)).map((node) => node.endpoint);
+  return (await atClientUrls(client, await surveyMembers(client))).map((node) => node.endpoint);
 }
 
 function describeFailure(failure: unknown): string {

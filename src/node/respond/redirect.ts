@@ -2,6 +2,7 @@
 
 import type { MemberRecord, NodeId } from '../../../include/node.ts';
 import { ERRORS, ErrorCode } from '../../../include/rpc.ts';
+import { servingAddressOf } from '../../base/member-urls.ts';
 import type { Transport } from '../peers/transport.ts';
 import type { Responder } from './responder.ts';
 
@@ -40,7 +41,6 @@ export function redirect(
       describeWithUnreachable(ErrorCode.NoLeader, transport),
     );
   } else {
-    const { address, port } = leaderRecord;
-    responder.redirect(id, { leaderId: leaderRecord.id, address, port });
+    responder.redirect(id, { leaderId: leaderRecord.id, ...servingAddressOf(leaderRecord) });
   }
 }

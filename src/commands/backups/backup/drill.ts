@@ -16,7 +16,7 @@ import { withRestoredStore } from '../../../backup/restore/restore.ts';
 import { hasCode } from '../../../base/errors.ts';
 import { type CommandContext, openInvocation } from '../../line/context.ts';
 import { CommandError, ExitCode } from '../../line/errors.ts';
-import { surveyNodes } from '../../line/survey.ts';
+import { atClientUrls, surveyNodes } from '../../line/survey.ts';
 import { requireTimeline, withBackup } from './open-backup.ts';
 import { findOwnTimeline } from './own-timeline.ts';
 import { untilBackedUp } from './wait.ts';
@@ -60,7 +60,8 @@ export async function drillBackup(context: CommandContext, argv: ArgumentsCamelC
 
 /** Returns the leader's hash at a revision, or undefined after a compaction or in an election. */
 async function hashCluster(client: Client, revision: number): Promise<HashResult | undefined> {
-  const leader = (await surveyNodes(client)).find(({ status }) => status?.role === Role.Leader);
+  const nodes = await atClientUrls(client, await surveyNodes(client));
+  const leader = nodes.find(({ status }) => status?.role === Role.Leader);
   if (leader === undefined) return undefined;
   const at = { endpoint: leader.endpoint };
   const reply = await client.hashKv({ ...at, revision }).catch((cause: unknown) => {

@@ -4,7 +4,7 @@ import { isIP } from 'node:net';
 import { join } from 'node:path';
 import type { ClusterConfig, MemberRecord } from '../../../../include/node.ts';
 import { formatPoint } from '../../../backup/restore/point.ts';
-import { parseMemberUrl, shownUrls } from '../../../base/member-urls.ts';
+import { parseMemberUrl, servingAddressOf, shownUrls } from '../../../base/member-urls.ts';
 import { parseNodesConf } from '../../../node/peers/nodes-conf.ts';
 import { CONFLICT_NAME } from '../../../node/start/standing-files.ts';
 import { describeOutgrown } from '../../../server/bootstrap/outdated-list.ts';
@@ -171,10 +171,11 @@ export function clientLine(
 }
 
 /** Adds a member through the members that run. */
-export function addLine(caller: Caller, record: MemberRecord, via: readonly string[]): string {
+export function addLine(caller: Caller, record: MemberRecord, via: readonly MemberRecord[]): string {
+  const endpoints = via.map(servingAddressOf).map(endpointOf);
   const urls = shownUrls(record, caller.scheme).peerUrls.join();
   const role = isLearner({ record }) ? ['--learner'] : [];
-  return clientLine(caller, ['member', 'add', nameOf(record), '--peer-urls', urls, ...role], via);
+  return clientLine(caller, ['member', 'add', nameOf(record), '--peer-urls', urls, ...role], endpoints);
 }
 
 /** The flags that move the revision past all that a lost member may have issued. */

@@ -252,7 +252,7 @@ function startStep(caller: Caller, seat: Seat, cluster: Cluster, isEmptied: bool
 function addSteps(caller: Caller, seats: readonly Seat[], first: readonly MemberRecord[]): Step[] {
   return seats.flatMap((seat, slot) => {
     const members = [...first, ...seats.slice(0, slot + 1).map(({ record }) => record)];
-    const add = addLine(caller, seat.record, first.map(endpointOf));
+    const add = addLine(caller, seat.record, first);
     const start = startLine(caller, machineOf(seat), { ids: [], members }, true);
     return [
       step('run', `Add ${endpointOf(seat.record)} as a new member.`, [seat], [add]),
