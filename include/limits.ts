@@ -34,8 +34,11 @@ export type Limits = {
   readonly memoryBytes?: number;
   /** Prefixes whose requests do not wait behind others (--protected-prefixes). */
   readonly protectedPrefixes: readonly string[];
-  /** What identifies a quota or rate limit in metrics (--metrics-limit-labels). */
-  readonly limitLabels: 'name' | 'position';
+  /**
+   * What identifies a quota or rate limit in metrics (--metrics-limit-labels). `auto` names only
+   * prefixes, and only while authentication is disabled.
+   */
+  readonly limitLabels: 'auto' | 'name' | 'position';
 };
 
 /** The default limits. */
@@ -51,7 +54,7 @@ export const LIMITS: Limits = {
   pingTimeoutMs: 20_000,
   slowApplyMs: SLOW_APPLY_MS,
   protectedPrefixes: [KUBERNETES_LEASES_PREFIX],
-  limitLabels: 'name',
+  limitLabels: 'auto',
 };
 
 /**

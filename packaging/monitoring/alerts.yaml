@@ -138,7 +138,9 @@ groups:
           summary: >-
             The prefix "{{ $labels.prefix }}" of {{ $labels.job }} holds {{ $value | humanize }}
             {{ $labels.resource }}, which is above its soft level or near its hard level.
-          remedy: See what has grown with `kvorum usage PREFIX`. Delete keys or raise the quota.
+          remedy: >-
+            A number is a row of `kvorum quota list`. See what has grown with
+            `kvorum usage PREFIX`. Delete keys or raise the quota.
       - alert: KvorumPrefixQuotaRejecting
         expr: |
           max by (namespace, job, prefix) (
@@ -147,7 +149,9 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: The quota of the prefix "{{ $labels.prefix }}" of {{ $labels.job }} rejects writes.
-          remedy: Find the writer with `kvorum clients load`. Delete keys or raise the quota.
+          remedy: >-
+            A number is a row of `kvorum quota list`. Find the writer with `kvorum clients load`.
+            Delete keys or raise the quota.
       - alert: KvorumDiskNearlyFull
         expr: |
           kvorum_disk_free_bytes{job=~".*kvorum.*"}
@@ -208,7 +212,9 @@ groups:
           summary: >-
             Clients of {{ $labels.instance }} keep exceeding the rate limit of the
             {{ $labels.scope }} {{ $labels.target }} (mode {{ $labels.mode }}).
-          remedy: Find the client with `kvorum clients load`, and fix it or raise the limit.
+          remedy: >-
+            A number is a row of `kvorum rate-limit list`. Find the client with
+            `kvorum clients load`, and fix it or raise the limit.
       - alert: KvorumFileDescriptorsNearlyExhausted
         expr: process_open_fds{job=~".*kvorum.*"} / process_max_fds{job=~".*kvorum.*"} > 0.8
         for: 10m

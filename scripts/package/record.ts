@@ -66,7 +66,7 @@ export async function record(node: string, directory: string, converter: string)
       --initial-cluster=default=${peer} --data-dir=${join(home, 'etcd')}`;
     await withServer(start(['etcd', ...urls.split(/\s+/)]), async () => {
       for (const args of COMMANDS) {
-        await waitForSuccess(start([...args, ...TIMEOUTS, `--endpoints=127.0.0.1:${peerPort}`]));
+        await waitForSuccess(start([...args, ...TIMEOUTS, `--endpoints=127.0.0.1:${clientPort}`]));
       }
       for (const [path, body] of REQUESTS) await request(`${client}${path}`, body);
     });

@@ -15,7 +15,7 @@ const home = temporaryDirectory(t);
 const [peerPort, clientPort] = await freePorts(2);
 const operator = new Operator(home, {
   ...TARGET_VARIABLES,
-  KVORUM_ENDPOINTS: `127.0.0.1:${peerPort}`,
+  KVORUM_ENDPOINTS: `127.0.0.1:${clientPort}`,
   KVORUM_COMMAND_TIMEOUT: '60s',
 });
 
@@ -57,7 +57,7 @@ t.test('`kvorum etcd` backs up, and restores at first start or from a command', 
 t.test('a forced cluster continues the timeline that it was forced from', async (t) => {
   const target = targetIn(home, 'forced-backups');
   const conf = join(home, 'forced.conf');
-  fs.writeFileSync(conf, `0 127.0.0.1 ${peerPort}\n1 127.0.0.1 ${clientPort}\n`);
+  fs.writeFileSync(conf, `0 127.0.0.1 ${clientPort}\n1 127.0.0.1 ${peerPort}\n`);
   const member = (id: number): string =>
     `serve --id=${id} --conf=${conf} --data-dir=forced-${id} --backup-target=${target}`;
   const write = async (key: string): Promise<void> => {

@@ -119,6 +119,7 @@ t.test('members of kvorum etcd get commands with its flags', async (t) => {
   operator.environment = { ETCD_LOG_OUTPUTS: 'stdout' };
   const peers = cluster.endpoints.map((endpoint) => `http://${endpoint}`);
   const clients = (await freePorts(3)).map((port) => `http://127.0.0.1:${port}`);
+  cluster.clientEndpoints = clients;
   const start = (id: number) => {
     const flags = [
       ...[`--name=m${id}`, `--data-dir=node-${id}`],

@@ -255,8 +255,9 @@ t.test('a node listens on Unix sockets and on ephemeral ports', async (t) => {
     return event === 'gateway started' && port !== undefined;
   });
   await ask(Number(port), 'kv/put', { key: 'YQ==', value: 'MQ==' });
-  const told = await runCommand(['--endpoints', `unix://${peers}`, 'get', 'a']);
+  const told = await runCommand(['--endpoints', `unix://${clients}`, 'get', 'a']);
   t.equal(told.output, 'a\n1\n');
+  t.match(await runCommand(['--endpoints', `unix://${peers}`, 'member', 'list']), { code: 0 });
 
   // A killed node leaves its socket files behind. They must not prevent a restart.
   await first.stop('SIGKILL');

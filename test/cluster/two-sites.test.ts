@@ -32,6 +32,7 @@ const link = new SiteLink(t, (id) => id >= WEST_VOTER);
 for (const [id, at] of endpoints.entries())
   await link.proxy(id, Number(at.split(':')[1]), ports[id]!);
 const clientUrl = (id: number): string => `http://127.0.0.1:${ports[5 + id]}`;
+cluster.clientEndpoints = endpoints.map((_, id) => clientUrl(id));
 const client = cluster.client(EAST, REQUEST_MS);
 
 /** etcd's flags let a member advertise the proxy's port in place of its own. */
@@ -52,7 +53,7 @@ async function start(id: number, ...more: string[]) {
 }
 
 async function kvorum(...args: string[]) {
-  const environment = { KVORUM_ENDPOINTS: endpoints[0]!, KVORUM_COMMAND_TIMEOUT: '60s' };
+  const environment = { KVORUM_ENDPOINTS: clientUrl(0), KVORUM_COMMAND_TIMEOUT: '60s' };
   const outcome = await runCommand(args, { environment });
   if (outcome.exitCode !== 0) throw new Error(outcome.err);
   return outcome;
@@ -131,7 +132,7 @@ t.test('the commands show zones, priorities, round-trip times and the risk', asy
 
 t.test('a client reads and watches in its zone, and elsewhere once that is gone', async (t) => {
   const western = connect({
-    endpoints: [endpoints[0]!],
+    endpoints: [clientUrl(0)],
     zone: 'west',
     requestTimeoutMs: REQUEST_MS,
   });

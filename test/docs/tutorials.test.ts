@@ -58,10 +58,10 @@ class Typist {
 }
 
 /** Starts one node with etcd's flags, and with an additional port for legacy clients. */
-async function startAlone(t: Test): Promise<Record<'HOST' | 'OLD' | 'NATIVE', string>> {
+async function startAlone(t: Test): Promise<Record<'HOST' | 'OLD', string>> {
   const directory = temporaryDirectory(t);
   const places = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
-  const [HOST = '', OLD = '', NATIVE = ''] = places;
+  const [HOST = '', OLD = ''] = places;
   const [client, old, peer] = places.map((place) => `http://${place}`);
   const flags = [
     ...['etcd', '--enable-v2=true', '--log-outputs=stdout', '--listen-client-urls'],
@@ -76,7 +76,7 @@ async function startAlone(t: Test): Promise<Record<'HOST' | 'OLD' | 'NATIVE', st
   ];
   const node = new NodeProcess(flags, directory).endWith(t);
   await node.logged('gateway started');
-  return { HOST, OLD, NATIVE };
+  return { HOST, OLD };
 }
 
 const FILE = { modifiedIndex: Number, createdIndex: Number };
@@ -168,8 +168,8 @@ t.test(
   'the v2 tutorial commands work with etcdctl and curl',
   needs('etcdctl', 'curl'),
   async (t) => {
-    const { HOST, OLD, NATIVE } = await startAlone(t);
-    const endpoints = { ETCDCTL_ENDPOINTS: `http://${HOST}`, KVORUM_ENDPOINTS: NATIVE };
+    const { HOST, OLD } = await startAlone(t);
+    const endpoints = { ETCDCTL_ENDPOINTS: `http://${HOST}`, KVORUM_ENDPOINTS: HOST };
     const typist = new Typist(t, { HOST, OLD, ETCDCTL_API: '2', ...endpoints });
     await typist.compare(TREE);
     const change = 'etcdctl set /web-service/backends/b1 10.0.0.1';
@@ -190,8 +190,8 @@ t.test(
   'the v3 tutorial commands for revisions, transactions and leases work',
   needs('etcdctl', 'curl'),
   async (t) => {
-    const { HOST, OLD, NATIVE } = await startAlone(t);
-    const endpoints = { ETCDCTL_ENDPOINTS: HOST, KVORUM_ENDPOINTS: NATIVE };
+    const { HOST, OLD } = await startAlone(t);
+    const endpoints = { ETCDCTL_ENDPOINTS: HOST, KVORUM_ENDPOINTS: HOST };
     const typist = new Typist(t, { OLD, ETCDCTL_API: '3', ...endpoints });
     await typist.compare(REVISIONS);
     await typist.compare([
@@ -207,8 +207,8 @@ t.test(
 );
 
 t.test('the voting example stores a session as keys', needs('etcdctl', 'curl'), async (t) => {
-  const { HOST, NATIVE } = await startAlone(t);
-  const VOTES = await startVoting(t, [NATIVE]);
+  const { HOST } = await startAlone(t);
+  const VOTES = await startVoting(t, [HOST]);
   const typist = new Typist(t, { VOTES, ETCDCTL_API: '3', ETCDCTL_ENDPOINTS: HOST });
   const fruit = '{"title":"Meilleur fruit","options":["Pomme","Orange","Fraise"]}';
   const json = '"Content-Type: application/json"';

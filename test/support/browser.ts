@@ -17,8 +17,8 @@ export function needsBrowser(): SkipOptions {
 }
 
 /** Starts a browser; closed when the test ends. */
-export async function openBrowser(t: Test): Promise<Browser> {
-  const browser = await chromium.launch({ executablePath });
+export async function openBrowser(t: Test, args: string[] = []): Promise<Browser> {
+  const browser = await chromium.launch({ executablePath, args });
   t.teardown(() => browser.close());
   return browser;
 }

@@ -4,6 +4,7 @@
  */
 
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
+import { hideUserInfo } from '../../base/user-info.ts';
 import { remoteName } from '../../rpc/connections/remote-name.ts';
 import { unixAddress } from '../../rpc/connections/unix-path.ts';
 
@@ -47,5 +48,6 @@ export function formatEndpoint(host: string, port: number): string {
 }
 
 function badEndpoint(text: string, reason: string): KvorumError {
-  return new KvorumError(ErrorCode.BadEndpoint, `bad endpoint ${JSON.stringify(text)}: ${reason}`);
+  const shown = JSON.stringify(hideUserInfo(text));
+  return new KvorumError(ErrorCode.BadEndpoint, `bad endpoint ${shown}: ${reason}`);
 }

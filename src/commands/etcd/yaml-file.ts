@@ -56,7 +56,8 @@ export async function readYamlFile(path: string): Promise<YamlFile> {
     if (error !== undefined) throw error;
     content = document?.toJS() ?? {};
   } catch (cause) {
-    const reason = messageOf(cause);
+    // The later lines quote the file, which may hold a password.
+    const reason = messageOf(cause).replace(/:?\n.*/s, '');
     throw invalidFile(`cannot read ${path}: ${reason}`);
   }
   if (isObject(content)) return { map: content, repeatedKeys: [...new Set(repeatedKeys)] };

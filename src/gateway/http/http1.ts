@@ -1,6 +1,12 @@
 /** Serves HTTP/1.1 with node:http, on sockets whose first bytes have already been read. */
 
-import { createServer, IncomingMessage, type Server, type ServerResponse, STATUS_CODES } from 'node:http';
+import {
+  createServer,
+  IncomingMessage,
+  type Server,
+  type ServerResponse,
+  STATUS_CODES,
+} from 'node:http';
 import type { Socket } from 'node:net';
 import { type AccessRules, DEFAULT_ACCESS } from '../../../include/gateway.ts';
 import { Outbox, type Outboxes } from '../calls/outbox.ts';

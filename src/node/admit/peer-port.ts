@@ -21,7 +21,8 @@ const SERVED: ReadonlySet<number> = new Set([
   FrameType.Metrics,
 ]);
 
-const REASON = "kvorum: this is a peer URL, which does not serve clients: use the member's client URL";
+const REASON =
+  "kvorum: this is a peer URL, which does not serve clients: use the member's client URL";
 
 /** Restricts a connection that a peer URL has accepted, unless it comes from a member. */
 export function restrictToPeerRequests(connection: Connection): void {

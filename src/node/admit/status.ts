@@ -13,7 +13,7 @@ export function metricsOf(member: Member): MetricFamily[] {
   const { clients, options } = member;
   return [
     ...memberFamilies(member, statusOf(member)),
-    ...clientFamilies(clients, options.limits.limitLabels),
+    ...clientFamilies(clients, member),
     ...options.collectExternalMetrics(),
   ];
 }

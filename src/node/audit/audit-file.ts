@@ -23,11 +23,9 @@ import {
 import type { Clock, Timer } from '../../base/clock.ts';
 import { codeTextOf } from '../../base/errors.ts';
 import { rotateLog } from '../../base/log-rotation.ts';
+import { closeToOthers, PRIVATE_FILE_MODE } from '../../base/private-file.ts';
 import { AuditBuffer } from './audit-buffer.ts';
 import type { AuditTrail } from './connection-audit.ts';
-
-/** Only the file's owner may read the keys that it names. */
-const FILE_MODE = 0o600;
 
 const LINE_FEED = 0x0a;
 
@@ -39,11 +37,17 @@ export async function openAuditFile(
 ): Promise<AuditFile> {
   const { path } = settings;
   try {
-    const file = await open(path, 'a', FILE_MODE);
+    const file = await openPrivately(path);
     return new AuditFile(settings, clock, log, file, (await file.stat()).size);
   } catch (cause) {
     throw auditFileFault(path, cause);
   }
+}
+
+async function openPrivately(path: string): Promise<FileHandle> {
+  const file = await open(path, 'a', PRIVATE_FILE_MODE);
+  closeToOthers(file.fd);
+  return file;
 }
 
 /** Returns the fault for an audit log that cannot be opened. */
@@ -221,7 +225,7 @@ export class AuditFile implements AuditTrail {
   /** Switches to the file that is now at the path, creating it if needed. */
   async #reopen(): Promise<void> {
     const previous = this.#file;
-    this.#file = await open(this.#settings.path, 'a', FILE_MODE);
+    this.#file = await openPrivately(this.#settings.path);
     this.#isTorn = false;
     await previous.close();
     this.#sizeBytes = (await this.#file.stat()).size;

@@ -1,20 +1,23 @@
 /** The metrics of rate limits and blocks. Only configured users and prefixes become labels. */
 
-import type { Limits } from '../../../include/limits.ts';
 import type { MetricFamily } from '../../../include/metrics.ts';
 import { counter, gauge } from '../../base/metrics.ts';
-import { limitLabel } from '../metrics/quota-families.ts';
+import { type LabelSources, limitLabel, limitLabelsOf } from '../metrics/quota-families.ts';
 import type { Clients } from './clients.ts';
 import type { Limiter } from './limiter.ts';
 
 /** Returns the metric families about a member's clients. */
 export function clientFamilies(
   { limits, blocks, blockedCount }: Clients,
-  labels: Limits['limitLabels'],
+  member: LabelSources,
 ): MetricFamily[] {
+  const targetOf = (limiter: Limiter): string => {
+    const { scope, target } = limiter.limit;
+    return limitLabel(target, limits.all.indexOf(limiter), limitLabelsOf(member, scope));
+  };
   const labelsOf = (limiter: Limiter): (readonly [string, string])[] => [
     ['scope', limiter.limit.scope],
-    ['target', limitLabel(limiter.limit.target, limits.all.indexOf(limiter), labels)],
+    ['target', targetOf(limiter)],
     ['mode', limiter.limit.isLogOnly ? 'log-only' : 'enforce'],
   ];
   const exceeded = limits.all.map((each) => ({

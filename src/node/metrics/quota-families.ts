@@ -1,19 +1,35 @@
 /** The metrics of prefix quotas. Only the prefixes that have a quota become labels. */
 
-import type { QuotaStatus } from '../../../include/kvstore.ts';
+import type { QuotaStatus, Store } from '../../../include/kvstore.ts';
 import type { Limits } from '../../../include/limits.ts';
 import type { MetricFamily, MetricSample } from '../../../include/metrics.ts';
 import { bytesToText } from '../../base/byte-text.ts';
 import { counter, gauge } from '../../base/metrics.ts';
 import { printable } from '../../base/printable.ts';
 
+/** What identifies a quota or rate limit in metrics. */
+export type LimitLabels = 'name' | 'position';
+
+/** What decides a member's labels. */
+export type LabelSources = {
+  readonly options: { readonly limits: Limits };
+  readonly store: Pick<Store, 'auth'>;
+};
+
+/** Returns the labels for the limits of prefixes and of users. Metrics need no login. */
+export function limitLabelsOf(
+  { options, store }: LabelSources,
+  scope: 'prefix' | 'user',
+): LimitLabels {
+  const { limitLabels } = options.limits;
+  if (limitLabels !== 'auto') return limitLabels;
+  return scope === 'user' || store.auth.status().isEnabled ? 'position' : 'name';
+}
+
 type Amounts = Readonly<Record<'keys' | 'bytes', number>>;
 
 /** Returns the families, which have no samples if there is no quota. */
-export function quotaFamilies(
-  quotas: readonly QuotaStatus[],
-  labels: Limits['limitLabels'],
-): MetricFamily[] {
+export function quotaFamilies(quotas: readonly QuotaStatus[], labels: LimitLabels): MetricFamily[] {
   const byMode = (measure: (quota: QuotaStatus) => number): MetricSample[] =>
     quotas.map((quota, slot) => ({
       labels: [
@@ -65,7 +81,7 @@ export function quotaFamilies(
 }
 
 /** Returns the label of a quota or rate limit. @param slot its place in their list, from 0 */
-export function limitLabel(target: Buffer, slot: number, labels: Limits['limitLabels']): string {
+export function limitLabel(target: Buffer, slot: number, labels: LimitLabels): string {
   if (labels === 'position') return String(slot + 1);
   // Doubling backslashes keeps the labels of different targets distinct.
   return printable(bytesToText(target).replaceAll('\\', '\\\\'));

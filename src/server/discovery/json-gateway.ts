@@ -6,6 +6,7 @@
 import { ServerError, type TlsFiles } from '../../../include/server.ts';
 import { type HttpRequest, type HttpResponse, sendHttpRequest } from '../../base/http-client.ts';
 import { UnavailableError } from '../../base/retry.ts';
+import { hideUserInfo } from '../../base/user-info.ts';
 
 /** The messages of an overloaded server and of a limit on a rate. */
 const OVERLOADED = /too many requests|per second on each member/;
@@ -77,7 +78,8 @@ export class JsonGateway {
   /** Returns the body of a successful response, or throws. */
   #bodyOrThrow({ status, text }: HttpResponse): string {
     if (status === 200) return text;
-    const what = `the registry at ${this.#options.origins}: ${status} ${text.trim()}`;
+    const origins = this.#options.origins.map(hideUserInfo);
+    const what = `the registry at ${origins}: ${status} ${text.trim()}`;
     if (status === 401 && this.#bearer !== undefined) {
       // The token may have expired. Drop it so that a retry authenticates again.
       this.#bearer = undefined;

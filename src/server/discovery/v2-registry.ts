@@ -3,6 +3,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { ServerError, type TlsFiles } from '../../../include/server.ts';
 import { type HttpResponse, sendHttpRequest } from '../../base/http-client.ts';
+import { hideUserInfo } from '../../base/user-info.ts';
 import { POLL_MS, type Registry } from './registry.ts';
 
 /** Long-poll timeout, after which the member list is read again, in milliseconds. */
@@ -73,12 +74,14 @@ function parseResponse({ status, text }: HttpResponse, url: string): V2Response 
     return JSON.parse(text) as V2Response;
   } catch {
     const what = `discovery: bad discovery endpoint: it returned status ${status}`;
-    throw new ServerError(`${url}: ${what} without a v2 response (etcd needs --enable-v2)`);
+    throw new ServerError(
+      `${hideUserInfo(url)}: ${what} without a v2 response (etcd needs --enable-v2)`,
+    );
   }
 }
 
 function nodeOrThrow({ node, errorCode, message }: V2Response, url: string): Node {
   if (node !== undefined) return node;
   const what = `${errorCode ?? 'invalid response'}: ${message ?? 'the response contains no key'}`;
-  throw new ServerError(`${url}: discovery: ${what}`);
+  throw new ServerError(`${hideUserInfo(url)}: discovery: ${what}`);
 }

@@ -11,6 +11,7 @@ import type { Log } from '../../../include/log.ts';
 import { type LogRotation, ServerError } from '../../../include/server.ts';
 import { codeTextOf } from '../../base/errors.ts';
 import { rotateLogSync } from '../../base/log-rotation.ts';
+import { closeToOthers, PRIVATE_FILE_MODE } from '../../base/private-file.ts';
 import { reportLogFailure } from './log-stream.ts';
 
 /** An append-only log file. */
@@ -26,7 +27,7 @@ export class LogFile {
     this.path = path;
     this.#rotation = rotation;
     try {
-      this.#descriptor = openSync(path, 'a');
+      this.#descriptor = openPrivately(path);
       this.#sizeBytes = fstatSync(this.#descriptor).size;
     } catch (cause) {
       throw logFileError(path, cause);
@@ -70,7 +71,7 @@ export class LogFile {
 
   /** Switches to the file that is now at `path`, creating it if needed. */
   #reopenFile(): void {
-    const descriptor = openSync(this.path, 'a');
+    const descriptor = openPrivately(this.path);
     closeSync(this.#descriptor);
     this.#descriptor = descriptor;
     this.#sizeBytes = fstatSync(descriptor).size;
@@ -88,6 +89,12 @@ export class LogFile {
     this.#droppedLines = 0;
     log.info('log file reopened', { path: this.path, droppedLines });
   }
+}
+
+function openPrivately(path: string): number {
+  const descriptor = openSync(path, 'a', PRIVATE_FILE_MODE);
+  closeToOthers(descriptor);
+  return descriptor;
 }
 
 /** Returns the error for a log file that cannot be opened. */

@@ -396,12 +396,12 @@ const CLIENT_PORT_SETTINGS = inGroup(SettingGroup.ClientPort, {
   cors: {
     type: listOf(text('an origin'), 'a list of origins'),
     description:
-      'Other origins whose web pages may send requests (CORS), such as https://example.com; * allows all',
+      'Other origins whose web pages may send requests (CORS), such as https://example.com, or *',
   },
   'host-whitelist': {
     type: listOf(text('a host name'), 'a list of host names'),
     description:
-      'Host names under which browsers are served, besides IP addresses, localhost and advertised names; * allows all',
+      'Host names for browsers, besides IP addresses, localhost and the advertised names, or *',
   },
   'max-concurrent-streams': {
     type: integer(1, 2 ** 32 - 1),
@@ -618,10 +618,11 @@ const MONITORING_SETTINGS = inGroup(SettingGroup.Monitoring, {
     description: 'Additional URLs (http://host:port) that serve only metrics and health checks',
   },
   'metrics-limit-labels': {
-    type: choice(['name', 'position']),
+    type: choice(['auto', 'name', 'position']),
     default: LIMITS.limitLabels,
     description:
-      'Label quotas and rate limits in metrics by name, or by position to hide the names',
+      'Label quotas and rate limits in metrics by name or position; auto names only prefixes, ' +
+      'and only without authentication',
   },
   'enable-distributed-tracing': {
     type: BOOLEAN,

@@ -1,11 +1,12 @@
 /** The voting application: its HTTP API, its vote counts and its web page. */
 
-import { get } from 'node:http';
+import { get, request } from 'node:http';
 import { createInterface } from 'node:readline';
 import t from 'tap';
 import { needsBrowser, openBrowser } from '../../support/browser.ts';
 import { startCluster } from '../../support/cluster/processes.ts';
 import { startVoting } from '../../support/examples/start-voting.ts';
+import { answerTo } from '../../support/http-client.ts';
 import { until } from '../../support/wait.ts';
 
 async function ask(
@@ -72,6 +73,11 @@ t.test('a session is created, voted on and closed, and stored as readable keys',
   t.match(info, { active: true, description: '', title: 'Meilleur fruit' });
   t.strictSame(options, fruit.options);
   const place = `${url}/sessions/${id}`;
+
+  const statusWith = async (headers: Record<string, string>) =>
+    (await answerTo(request(`${place}/close`, { method: 'POST', headers }))).status;
+  t.equal(await statusWith({ origin: 'http://shop.example' }), 403);
+  t.equal(await statusWith({ origin: 'http://shop.example', host: 'shop.example' }), 421);
 
   const { kvs } = await cluster.client().range('/', { prefix: true });
   const shown = kvs.map(({ key, value }) => `${String(key).replace(id ?? '', 'ID')} ${value}`);

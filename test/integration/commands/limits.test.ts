@@ -25,7 +25,10 @@ const KEYS = Array.from({ length: 200 }, (_, n) => String(n).padStart(3, '0'));
 
 const cluster = await createCluster(t, { size: 1 });
 const target = join(cluster.directory, 'backups');
-await cluster.start(0, ['--backup-target', target, '--backup-interval=100ms', '--bcrypt-cost=4']);
+await cluster.start(0, [
+  ...['--backup-target', target, '--backup-interval=100ms', '--bcrypt-cost=4'],
+  '--metrics-limit-labels=name',
+]);
 const root = (await enableAuth(t, cluster.endpoints)) as OperatorClient;
 for (const user of ['ops', 'app']) await addUser(root, user, '\0', '\0');
 await addUser(root, 'nobody');

@@ -154,10 +154,12 @@ t.test('a client port serves plaintext only if it is also listed with http', asy
 t.test('a peer port does not let clients avoid TLS', async (t) => {
   const member = { ...CLIENT_HELLO, role: ConnectionRole.Member };
   const put = { type: FrameType.Put, body: putRequest('a', '', {}) } as const;
+  const joiner = { ...member, nodeId: NO_NODE };
   const cases = [
     [0, CLIENT_HELLO, ErrorCode.TlsExpected],
     [0, { ...member, nodeId: 9 }, ErrorCode.RoleRefused],
-    [0, { ...member, nodeId: NO_NODE }, ErrorCode.PermissionDenied],
+    [0, joiner, ErrorCode.LearnerRefused],
+    [0, joiner, ErrorCode.PermissionDenied],
     [2, member, ErrorCode.TlsExpected],
   ] as const;
   for (const [id, hello, code] of cases) {
@@ -165,9 +167,9 @@ t.test('a peer port does not let clients avoid TLS', async (t) => {
     t.teardown(() => raw.close());
     raw.write((writer) => {
       writeHello(writer, hello);
-      writeRequest(writer, 1, put);
+      writeRequest(writer, 1, code === ErrorCode.PermissionDenied ? { type: FrameType.Status } : put);
     });
-    await raw.heard(code === ErrorCode.PermissionDenied ? 2 : 1);
+    await raw.heard(hello === joiner ? 2 : 1);
     const { body } = raw.frames.at(-1)!;
     t.equal(decodeError(body, 0, body.length).code, code);
   }

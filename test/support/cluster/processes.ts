@@ -77,6 +77,8 @@ export type ClusterOptions = {
 export class ProcessCluster {
   readonly directory: string;
   readonly endpoints: string[];
+  /** Where `client` connects instead, for members of `kvorum etcd`. */
+  clientEndpoints: readonly string[] = [];
   readonly nodes: (NodeProcess | undefined)[] = [];
   /** TLS settings and a login for its clients. */
   clientOptions: Partial<ClientOptions> = {};
@@ -216,7 +218,8 @@ export class ProcessCluster {
 
   /** A client of some nodes, or of all; closed with the cluster. */
   client(ids?: readonly number[], requestTimeoutMs = 10_000): Client {
-    const endpoints = (ids ?? [...this.endpoints.keys()]).map((id) => this.endpoints[id] ?? '');
+    const endpointOf = (id: number): string => this.clientEndpoints[id] ?? this.endpoints[id] ?? '';
+    const endpoints = (ids ?? [...this.endpoints.keys()]).map(endpointOf);
     const client = connect({ ...this.clientOptions, endpoints, requestTimeoutMs });
     this.#clients.push(client);
     return client;

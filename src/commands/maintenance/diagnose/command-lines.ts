@@ -171,11 +171,19 @@ export function clientLine(
 }
 
 /** Adds a member through the members that run. */
-export function addLine(caller: Caller, record: MemberRecord, via: readonly MemberRecord[]): string {
+export function addLine(
+  caller: Caller,
+  record: MemberRecord,
+  via: readonly MemberRecord[],
+): string {
   const endpoints = via.map(servingAddressOf).map(endpointOf);
   const urls = shownUrls(record, caller.scheme).peerUrls.join();
   const role = isLearner({ record }) ? ['--learner'] : [];
-  return clientLine(caller, ['member', 'add', nameOf(record), '--peer-urls', urls, ...role], endpoints);
+  return clientLine(
+    caller,
+    ['member', 'add', nameOf(record), '--peer-urls', urls, ...role],
+    endpoints,
+  );
 }
 
 /** The flags that move the revision past all that a lost member may have issued. */

@@ -24,7 +24,10 @@ t.test('every default, as the help prints it, is a valid value that means the sa
 
 t.test('the defaults are those of a node that is given no options', async (t) => {
   const { limits, maintenance, gateway } = tuningOf({});
-  t.strictSame([limits, maintenance, gateway.access], [LIMITS, MAINTENANCE_DEFAULTS, DEFAULT_ACCESS]);
+  t.strictSame(
+    [limits, maintenance, gateway.access],
+    [LIMITS, MAINTENANCE_DEFAULTS, DEFAULT_ACCESS],
+  );
 });
 
 t.test('serve has a flag for every setting, and dev for the shared ones', async (t) => {

@@ -1,0 +1,31 @@
+/** Which quotas and rate limits the metrics name, given that they need no login. */
+
+import t, { type Test } from 'tap';
+import { LIMITS, type Limits } from '../../../../include/limits.ts';
+import { enableAuth } from '../../../support/node/admit/auth-fixture.ts';
+import { startStage } from '../../../support/node/clients/stage.ts';
+
+/** Returns the names in /metrics before and after authentication is enabled. */
+async function namesShown(t: Test, limits: Limits): Promise<string[][]> {
+  const { client, gateways } = await startStage(t, { limits });
+  await client.setQuota('acme/', { hardBytes: 1 });
+  await client.setRateLimit({ prefix: 'shop/' }, { watchesMax: 1 });
+  await client.setRateLimit({ user: 'annie' }, { watchesMax: 1 });
+  const scrape = async () => {
+    const text = await (await fetch(`http://${gateways[0]}/metrics`)).text();
+    t.match(text, 'kvorum_quota_hard_limit{');
+    return ['acme/', 'shop/', 'annie'].filter((name) => text.includes(name));
+  };
+  const before = await scrape();
+  await enableAuth(t, client.endpoints);
+  return [before, await scrape()];
+}
+
+t.test('by default, metrics name no user, and no prefix under authentication', async (t) => {
+  t.strictSame(await namesShown(t, LIMITS), [['acme/', 'shop/'], []]);
+});
+
+t.test('--metrics-limit-labels name shows all names', async (t) => {
+  const all = ['acme/', 'shop/', 'annie'];
+  t.strictSame(await namesShown(t, { ...LIMITS, limitLabels: 'name' }), [all, all]);
+});
