@@ -167,7 +167,11 @@ t.test('a peer port does not let clients avoid TLS', async (t) => {
     t.teardown(() => raw.close());
     raw.write((writer) => {
       writeHello(writer, hello);
-      writeRequest(writer, 1, code === ErrorCode.PermissionDenied ? { type: FrameType.Status } : put);
+      writeRequest(
+        writer,
+        1,
+        code === ErrorCode.PermissionDenied ? { type: FrameType.Status } : put,
+      );
     });
     await raw.heard(hello === joiner ? 2 : 1);
     const { body } = raw.frames.at(-1)!;

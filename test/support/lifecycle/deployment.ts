@@ -141,14 +141,15 @@ export class Deployment {
     await this.write(`after ${t.name}`);
     const { operator, intruders } = this.security;
     for (const server of this.members) {
-      const { name, peerPort, clientPort } = server;
+      const { name, clientPort } = server;
       await callGateway(clientPort, operator, 'kv/put', { key: btoa(`through ${name}`) });
       t.strictSame(await readGateway(clientPort, operator), this.acknowledged, `${name} has all`);
       if (!this.#unprobed.delete(server)) continue;
       for (const { name: intruder, credentials, nativeError, gatewayError } of intruders) {
         const title = `${name} rejects ${intruder}`;
         await t.rejects(readGateway(clientPort, credentials), gatewayError, `${title}: gateway`);
-        await t.rejects(readNative(peerPort, credentials), nativeError, `${title}: native port`);
+        const read = readNative(nativePortOf(server), credentials);
+        await t.rejects(read, nativeError, `${title}: native port`);
       }
     }
   }
@@ -164,6 +165,11 @@ export class Deployment {
 }
 
 /** Returns the address of a server's native port. */
-export function endpointOf({ peerPort }: Server): string {
-  return `127.0.0.1:${peerPort}`;
+export function endpointOf(server: Server): string {
+  return `127.0.0.1:${nativePortOf(server)}`;
+}
+
+/** `kvorum etcd` serves native clients only on its client port. */
+function nativePortOf({ args, peerPort, clientPort }: Server): number {
+  return args[0] === 'etcd' ? clientPort : peerPort;
 }

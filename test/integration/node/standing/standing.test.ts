@@ -24,6 +24,7 @@ import {
 import { protocolVersionOf } from '../../../../include/release.ts';
 import { ErrorCode, FrameType, MemberStepKind, PROTOCOL_VERSION } from '../../../../include/rpc.ts';
 import { healthProbe } from '../../../../src/base/health-probe.ts';
+import { connect } from '../../../../src/client/connect.ts';
 import { createLmdbLocation, storeFileOf } from '../../../../src/kvstore/lmdb/store-directory.ts';
 import { openStore } from '../../../../src/kvstore/store.ts';
 import { handleRead } from '../../../../src/node/admit/handlers.ts';
@@ -208,7 +209,11 @@ async function forceCopy(cluster, more) {
 
 t.test('a copy that still lists the original address stops no member, and grows', async (t) => {
   const cluster = await startThree(t);
-  const copy = await forceCopy(cluster, (place) => ({ listeners: [place] }));
+  await forceCopy(cluster, (place) => ({ listeners: [place] }));
+  // A member with listen URLs serves no client at them.
+  const { openStream } = cluster.nodes.get(12)!;
+  const copy = connect({ endpoints: ['copy:1'], requestTimeoutMs: 30_000 }, { openStream });
+  t.teardown(() => copy.close());
   const port = await cluster.choosePort();
   const { added } = await copy.addMember({ address: '127.0.0.1', port, isLearner: true });
   cluster.ports.set(added[0], port);
