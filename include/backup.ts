@@ -87,9 +87,6 @@ export const BACKUP_CHECK_MS_MAX = 5_000;
 /** The start of the backup error about a target with several latest timelines. Uploads continue. */
 export const RIVAL_TIMELINES_ERROR = 'an automatic restore would fail';
 
-/** What a restore at first start adds to the revision: more than the writes that can be lost. */
-export const FIRST_START_BUMP = 1_000_000_000;
-
 /** The position of a store at one reading of a wall clock. */
 export type TimeMark = {
   readonly index: LogIndex;

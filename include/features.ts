@@ -69,6 +69,8 @@ const FEATURES = {
   'peer-snapshot-sizes': 12,
   /** A Replay may have more than COPY_CHANGES_MAX changes. */
   'large-replays': 12,
+  /** A restored store skips revisions at its first stamp, and reads of skipped revisions fail. */
+  'skipped-revisions': 13,
 };
 
 /** Something that a protocol version added: a named feature, or a frame or entry type. */

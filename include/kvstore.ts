@@ -206,10 +206,16 @@ export type SnapshotInfo = {
   readonly hash: number;
 };
 
+/**
+ * In place of an amount to add to the revision: skip ahead by the clock, and keep the history
+ * (src/kvstore/writes/skip-revisions.ts). It is the default of a restore and of a force.
+ */
+export const BUMP_BY_CLOCK = -1;
+
 /** Changes to make when a store is restored from a snapshot. */
 export type SnapshotChanges = {
   readonly configuration: Configuration;
-  /** The amount to add to the snapshot's revision. */
+  /** The amount to add to the snapshot's revision, or BUMP_BY_CLOCK. */
   readonly bumpRevision: number;
   /** Mark all earlier revisions as compacted, so that watches on them are cancelled. */
   readonly marksCompacted: boolean;
@@ -482,6 +488,10 @@ export type Store = {
    * src/node/start/bump-revision.ts. Reopen the store before serving from it.
    */
   readonly bumpRevision: (count: number) => void;
+  /** Like `bumpRevision`, but skips ahead by a time in Unix milliseconds, and compacts nothing. */
+  readonly skipRevisions: (timeMs: number) => void;
+  /** Whether the store was restored with BUMP_BY_CLOCK, and will skip ahead at the next stamp. */
+  readonly isSkipPending: () => boolean;
   /**
    * Flushes, then opens a view of the whole store to be sent to another member.
    * @param waitFor delays the view: it is taken at a moment when this returns undefined

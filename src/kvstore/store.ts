@@ -73,6 +73,7 @@ import {
   openSession,
   visitSessions,
 } from './writes/sessions.ts';
+import { skipRevisions } from './writes/skip-revisions.ts';
 import { checkPutQuotas } from './writes/txn.ts';
 import { TxnPlanner } from './writes/txn-planner.ts';
 import { putKey } from './writes/write-transaction.ts';
@@ -92,6 +93,8 @@ export async function openStore(location: StoreLocation, limits = STORE_LIMITS):
     deleteRange: entry(deleteRange),
     compact: entry(compact),
     bumpRevision: entry(bumpRevision),
+    skipRevisions: entry(skipRevisions),
+    isSkipPending: () => store.state.isSkipPending,
     prepareTxn: (request) => change(() => store.planner.prepare(store.state, request)),
     txn: entry((state, request) => store.planner.apply(state, request)),
     leaseGrant: entry(grantLease),
@@ -154,6 +157,7 @@ export async function openStore(location: StoreLocation, limits = STORE_LIMITS):
 function stamp(state: StoreState, timeMs: number): void {
   const { clusterVersion, revision } = state;
   if (supports(clusterVersion, 'stamps')) addStamp(state, { revision, timeMs });
+  if (state.isSkipPending) skipRevisions(state, timeMs);
 }
 
 function expireHolds(state: StoreState, nowMs: number, quotaBytes: number): void {

@@ -224,7 +224,10 @@ t.test('a new cluster restores itself, and a late member joins it instead', asyn
   await start(0);
   await start(1);
   const client = cluster.client([0, 1], 60_000);
-  t.strictSame(await stateOf(client), { ...before, revision: before.revision + 1_000_000_000 });
+  t.strictSame(await stateOf(client, before.revision), before);
+  const { revision, pairs } = await stateOf(client);
+  t.strictSame(pairs, before.pairs);
+  t.ok(revision > before.revision + 1_000_000_000, 'it skips ahead');
   await client.put('after', 'restore');
   await wait();
   const late = await start(2);

@@ -82,7 +82,9 @@ t.test('the same restore works on a server whose peers already run', async (t) =
   await wait();
   t.match(await restore(2), `${token}\n`);
   await cluster.start(2, flags);
-  t.strictSame(await stateOf(cluster.client([2], 60_000)), before);
+  const { revision, pairs } = await stateOf(cluster.client([2], 60_000));
+  t.strictSame(pairs, before.pairs);
+  t.ok(revision > before.revision + 1_000_000_000, 'it skips ahead');
   for (const id of IDS) await cluster.kill(id);
   await t.rejects(restore(2, '--point nonsense'), /expected a token/);
 });

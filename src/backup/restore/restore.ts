@@ -34,7 +34,7 @@ export type RestoredMember = {
   readonly nodeId: NodeId;
   /** Distinguishes clusters that restore the same point with the same members. */
   readonly token: string;
-  /** If above 0, it is added to the revision, and all earlier revisions are marked compacted. */
+  /** BUMP_BY_CLOCK, or an amount to add to the revision. Above 0, the history is compacted. */
   readonly bumpRevision: number;
 };
 

@@ -43,6 +43,11 @@ export function putRevision(
   bytes.set(record, offset + keyBytes);
 }
 
+/** Writes the empty record by which etcd's restore raises the revision. */
+export function putRevisionBump(writer: BoltWriter, main: number): void {
+  writer.put(encodeRevisionKey(main), Buffer.alloc(0));
+}
+
 /** Encodes a leasepb.Lease. */
 export function encodeLease({ id, ttlSeconds, remainingSeconds }: EtcdLease): Buffer {
   return encode(StoredLease, { ID: id, TTL: ttlSeconds, RemainingTTL: remainingSeconds });

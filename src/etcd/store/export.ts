@@ -43,6 +43,7 @@ import {
   encodeRole,
   encodeUser,
   putRevision,
+  putRevisionBump,
 } from '../database/encode.ts';
 
 /** Maximum number of bytes by which a revision or lease grows in etcd's encoding. */
@@ -169,6 +170,8 @@ class Conversion {
   #bucket: string | undefined;
   readonly #written = new Set<string>();
   #state: ReturnType<typeof decodeState> | undefined;
+  /** The newest revision in the bucket of keys. An empty database is at 1. */
+  #newestMain = 1;
   #alarms: readonly Alarm[] = [];
   readonly #auth = createAuthTable();
 
@@ -185,6 +188,7 @@ class Conversion {
   /** Ends all buckets, and returns their writer. */
   finish(): BoltWriter {
     this.#pairs.finish();
+    this.#endRevisions();
     this.#putUsers();
     this.#putMembers();
     this.#putMeta();
@@ -194,8 +198,10 @@ class Conversion {
   }
 
   #handlePair(table: Table, key: Buffer, value: Buffer): void {
+    if (table > Table.Revisions) this.#endRevisions();
     if (table === Table.Revisions) {
       const main = readCounter(key, 0);
+      this.#newestMain = main;
       const kv = toKeyValue(value, main, storedValue(value));
       putRevision(this.#writerFor(Bucket.Key), main, key.readUInt32BE(8), kv, isDeletion(value));
     } else if (table === Table.Leases) {
@@ -205,6 +211,15 @@ class Conversion {
     else if (table === Table.Meta && isStateKey(key)) this.#handleState(value);
     else if (table === Table.Meta && isAlarmsKey(key)) this.#alarms = decodeAlarms(value) ?? [];
     else if (table === Table.Meta && key.equals(QUOTAS_KEY)) this.dropsQuotas = true;
+  }
+
+  /** etcd takes its revision from the last record. One that was skipped to has none yet. */
+  #endRevisions(): void {
+    if (this.#state === undefined) return;
+    const { revision, compactRevision } = this.#state;
+    if (revision <= Math.max(this.#newestMain, compactRevision)) return;
+    putRevisionBump(this.#writerFor(Bucket.Key), revision);
+    this.#newestMain = revision;
   }
 
   #handleState(record: Buffer): void {

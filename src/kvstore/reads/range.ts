@@ -18,7 +18,7 @@ import {
   Table,
 } from '../../../include/kvstore.ts';
 import { MEMORY_PAIR_BYTES } from '../../../include/memory.ts';
-import { ErrorCode } from '../../../include/rpc.ts';
+import { ErrorCode, supports } from '../../../include/rpc.ts';
 import { revisionBytes } from '../records/revision.ts';
 import type { SortedKeys } from '../state/sorted-keys.ts';
 import type { StoreState } from '../state/store-state.ts';
@@ -27,6 +27,7 @@ import { countKeys } from './count.ts';
 import { boundsOf, boundsOfSpan, isSingleKey } from './key-range.ts';
 import { isLogicallyDeleted } from './live-keys.ts';
 import { hasFilter, PAIR_BYTES, PairList, passes } from './pair-list.ts';
+import { isSkipped } from './skipped-revisions.ts';
 import { orderOf, sortCandidates } from './sort.ts';
 import { runAll, type StepBudget, type Steps, spendBytes, yieldIfSpent } from './steps.ts';
 import { valuesAhead } from './values-ahead.ts';
@@ -93,7 +94,13 @@ export function* readRange(
 /** Returns the error for a revision that cannot be read, or 0. */
 export function checkRevision(state: StoreState, revision: number, current: number): ErrorCode | 0 {
   if (revision > current) return ErrorCode.FutureRevision;
-  return revision < state.compactRevision ? ErrorCode.Compacted : 0;
+  return revision < state.compactRevision || isLost(state, revision) ? ErrorCode.Compacted : 0;
+}
+
+/** A transaction's outcome may depend on this, so all members must support it. */
+function isLost(state: StoreState, revision: number): boolean {
+  if (revision === state.revision || revision < state.compactRevision) return false;
+  return supports(state.clusterVersion, 'skipped-revisions') && isSkipped(state, revision);
 }
 
 /** Like checkRevision, and takes or releases the request's hold. */
@@ -104,7 +111,7 @@ function admit(
   current: number,
 ): ErrorCode | 0 {
   if (hold?.isReleased === true) state.holds.release(hold.id);
-  else if (hold !== undefined && revision <= current) {
+  else if (hold !== undefined && revision <= current && !isLost(state, revision)) {
     return state.holds.take(hold.id, revision, state.compactRevision) ? 0 : ErrorCode.Compacted;
   }
   return checkRevision(state, revision, current);

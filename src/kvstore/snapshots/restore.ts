@@ -14,6 +14,7 @@
 
 import {
   type AppliedPosition,
+  BUMP_BY_CLOCK,
   type BulkLoad,
   type ByteMap,
   type SnapshotChanges,
@@ -23,10 +24,12 @@ import {
 import { inheritPlacement } from '../../base/placement.ts';
 import { saveAlarms } from '../records/alarms.ts';
 import { NO_COPY, saveCopy } from '../records/copy.ts';
+import { savePendingSkip } from '../records/pending-skip.ts';
 import { dropTokensAndSecret } from '../state/auth-table.ts';
 import { loadState, saveState } from '../state/store-state.ts';
 import { compact } from '../writes/compaction.ts';
 import { beginCopy } from '../writes/copy.ts';
+import { deferSkip } from '../writes/skip-revisions.ts';
 import { SnapshotImport } from './import.ts';
 import { hashMap } from './summary.ts';
 
@@ -82,7 +85,11 @@ export async function restoreStore(
       term,
       configuration: inheritPlacement(changes.configuration, configuration),
     };
-    state.revision += changes.bumpRevision;
+    if (changes.bumpRevision === BUMP_BY_CLOCK) deferSkip(state);
+    else {
+      savePendingSkip(state, false);
+      state.revision += changes.bumpRevision;
+    }
     saveAlarms(map, []);
     dropTokensAndSecret(map, state.auth);
     if (changes.marksCompacted) compact(state, { revision: state.revision, physical: false });

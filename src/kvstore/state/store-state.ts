@@ -40,6 +40,7 @@ import { loadCopy } from '../records/copy.ts';
 import { type Deletion, decodeDeletions, encodeDeletions } from '../records/deletion.ts';
 import { areCounters, readCounter, writeCounter } from '../records/key.ts';
 import { loadOversized, type OversizedCounts, saveOversized } from '../records/oversized.ts';
+import { loadPendingSkip } from '../records/pending-skip.ts';
 import { type AuthTable, loadAuth } from './auth-table.ts';
 import { CountCache } from './count-cache.ts';
 import { loadQuotas, type QuotaTable, saveQuotas } from './quota-table.ts';
@@ -90,6 +91,8 @@ export type StoreState = {
   isDowngrading: boolean;
   /** The state of a migration into this cluster. */
   copy: CopyState;
+  /** Whether the next stamp makes the revision skip ahead (writes/skip-revisions.ts). */
+  isSkipPending: boolean;
   /** Counters of the oversized data that an older release cannot accept. */
   oversized: OversizedCounts;
   readonly limits: StoreLimits;
@@ -223,6 +226,7 @@ export function loadState(
     clusterVersion: loadClusterVersion(map),
     isDowngrading: loadDowngrade(map),
     copy: valid(loadCopy(map), 'a migration record'),
+    isSkipPending: loadPendingSkip(map),
     oversized: valid(loadOversized(map), 'counts of oversized records'),
     limits,
     applied: NOTHING_APPLIED,

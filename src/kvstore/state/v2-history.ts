@@ -129,6 +129,27 @@ export function addEvent(state: HistoryState, event: V2Event): void {
   evictOldest(state);
 }
 
+/**
+ * Drops all events, and continues at a later index. The newest event holds the index, so one is
+ * added: a refresh of the root, which no client is sent.
+ */
+export function restartHistory(state: HistoryState, index: number, timeMs: number): void {
+  const { map, v2 } = state;
+  const blocks = new Set([...v2.retained.values()].map(({ block }) => block));
+  for (const block of blocks) map.delete(Table.V2, keyOf(block));
+  Object.assign(v2, createHistory(), { index: index - 1, oldestIndex: index });
+  const node = {
+    key: '/',
+    isDirectory: true,
+    value: undefined,
+    nodes: undefined,
+    expirationMs: undefined,
+    modifiedIndex: index,
+    createdIndex: 0,
+  };
+  addEvent(state, { action: 'update', timeMs, node, prevNode: undefined, isRefresh: true });
+}
+
 /** Writes the last block, even if it is not full. */
 export function saveHistory({ map, v2 }: HistoryState): void {
   if (v2.savedIndex === v2.index) return;

@@ -22,7 +22,8 @@
  * held back and the others continue (held-cohorts.ts).
  *
  * A compaction cancels watches that have not received the events that it removes, but never a
- * synced watch: the store notifies the live cohort before it removes anything.
+ * synced watch: the store notifies the live cohort before it removes anything. A watch that resumes
+ * from a revision that a restore or a force has skipped is cancelled in the same way.
  */
 
 import {
@@ -36,6 +37,7 @@ import {
 import { ErrorCode } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
 import { Ring } from '../../base/ring.ts';
+import { firstUnskipped, resumesFromSkipped } from '../reads/skipped-revisions.ts';
 import type { StoreState } from '../state/store-state.ts';
 import { addToCohort, removeFromCohort, takeWatches } from './cohort-groups.ts';
 import { advance } from './cohort-step.ts';
@@ -366,8 +368,9 @@ class Hub {
   }
 
   #advanceWatch(state: StoreState, watch: Watch): number {
-    if (isCompacted(state, watch.nextMain)) {
-      this.#end(watch, ErrorCode.Compacted, state.compactRevision);
+    if (isCompacted(state, watch.nextMain) || resumesFromSkipped(state, watch.nextMain)) {
+      const oldest = firstUnskipped(state, Math.max(watch.nextMain, state.compactRevision));
+      this.#end(watch, ErrorCode.Compacted, oldest);
       return 1;
     }
     if (watch.nextMain > state.revision) {

@@ -50,6 +50,7 @@ export function createWritePath(
     schedulePump,
     admits: (command) => versions.admits(command),
     isAuthEnabled: () => store.auth.status().isEnabled,
+    isSkipPending: store.isSkipPending,
   });
   const versions: Versions = new Versions({
     raft,

@@ -8,6 +8,8 @@
  *   stamp 12:00:00.000 | put | put | txn | stamp 12:00:00.100 | put | stamp 12:07:31.520 | put
  *
  * A stamp is appended only for a write or a jump of the clock, so an idle log does not grow.
+ * The first entry of a restored cluster is a stamp too. Its stores skip ahead by that time
+ * (kvstore/writes/skip-revisions.ts), before any read or write can see their revision.
  *
  * Invariant: every write that needs a time (isDated) follows a stamp of its own term by less than
  * STAMP_INTERVAL_MS, if the member's protocol version has stamps.
@@ -27,6 +29,8 @@ export type StamperOptions = {
   readonly clock: Pick<Clock, 'nowMs' | 'wallMs'>;
   /** This member's protocol version. */
   readonly protocolVersion: number;
+  /** Returns whether the store waits for a stamp to skip ahead. */
+  readonly isSkipPending: () => boolean;
 };
 
 /** Appends stamps while this member leads. */
@@ -41,6 +45,8 @@ export class Stamper {
 
   constructor(options: StamperOptions) {
     this.#options = options;
+    const { raft, clock, isSkipPending } = options;
+    raft.termStartData = () => (isSkipPending() ? encodeStamp(clock.wallMs()) : undefined);
   }
 
   /**

@@ -51,7 +51,7 @@ export function beginLeaderTerm(raft: Raft): void {
     raft.uncommittedBytes += sizeOf(entryAt(log, index));
   }
   // Inherited entries are committed only together with an entry of this term (commit.ts).
-  appendAsLeader(raft, EntryType.Empty, NO_DATA);
+  appendAsLeader(raft, EntryType.Empty, raft.termStartData?.() ?? NO_DATA);
   raft.termStartIndex = lastIndexOf(log);
 }
 

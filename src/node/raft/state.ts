@@ -174,6 +174,8 @@ export type Raft = {
 
   /** On a leader: the index of its first entry; reads wait until that is committed (thesis 6.4). */
   termStartIndex: LogIndex;
+  /** Set by the owner: returns the data of a leader's first entry, or undefined for none. */
+  termStartData: (() => Buffer | undefined) | undefined;
   /** On a leader: the total size of the entries after the commit index. */
   uncommittedBytes: number;
   /** On a leader: an Append may be due for some peer. */
@@ -241,6 +243,7 @@ export function createRaft(options: RaftOptions): Raft {
     isDiverged: false,
     floor: { index: 0, term: 0 },
     termStartIndex: 0,
+    termStartData: undefined,
     uncommittedBytes: 0,
     areAppendsDue: false,
     transferTarget: NO_NODE,

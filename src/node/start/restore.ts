@@ -97,7 +97,7 @@ function createRestoreMachine(): RestoreMachine {
  * @param bornId the id derived from the member list
  * @param sha256 the hash of the snapshot
  * @param token distinguishes clusters that are restored from the same snapshot and member list
- * @param bumpRevision what the restore adds to the revision, which it then also compacts
+ * @param bumpRevision what the restore adds to the revision, or BUMP_BY_CLOCK
  */
 export function restoredClusterId(
   bornId: bigint,
@@ -106,7 +106,7 @@ export function restoredClusterId(
   bumpRevision = 0,
 ): bigint {
   const hash = createHash('sha1').update(`${bornId} ${token} `).update(sha256);
-  if (bumpRevision > 0) hash.update(` bump ${bumpRevision}`);
+  if (bumpRevision !== 0) hash.update(` bump ${bumpRevision}`);
   return hash.digest().readBigUInt64BE(0);
 }
 

@@ -3,7 +3,8 @@
  * restores the member of a new cluster.
  */
 
-import { type BackupConfig, BackupError, FIRST_START_BUMP } from '../../../include/backup.ts';
+import { type BackupConfig, BackupError } from '../../../include/backup.ts';
+import { BUMP_BY_CLOCK } from '../../../include/kvstore.ts';
 import type { NodeConfig } from '../../../include/node.ts';
 import { type ServerConfig, ServerError } from '../../../include/server.ts';
 import type { Reader } from '../../backup/format/stored-file.ts';
@@ -65,7 +66,7 @@ export async function restoreAtFirstStart(
     const { clusterIdOf, restoreMember } = await import('../../backup/restore/restore.ts');
     const { cluster, id: nodeId } = identity;
     const { dataDir } = config;
-    const member = { dataDir, cluster, nodeId, token: '', bumpRevision: FIRST_START_BUMP };
+    const member = { dataDir, cluster, nodeId, token: '', bumpRevision: BUMP_BY_CLOCK };
     // Peers are asked last. If the plan is of the new cluster's own backups, they are running.
     const plan = await planLatest(target);
     if (plan === undefined) return identity;

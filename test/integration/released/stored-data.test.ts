@@ -90,7 +90,13 @@ async function checkDirectory(
 
 async function restore(t: Test, { home }: Copy, file: string, kind = 'snapshot'): Promise<string> {
   const flags = ['--id=0', `--conf=${join(home, 'nodes.conf')}`, `--data-dir=${join(home, 'new')}`];
-  const outcome = await runCommand([kind, 'restore', join(home, file), ...flags]);
+  const outcome = await runCommand([
+    kind,
+    'restore',
+    join(home, file),
+    '--bump-revision=0',
+    ...flags,
+  ]);
   t.equal(outcome.exitCode, 0, outcome.err);
   return 'new';
 }

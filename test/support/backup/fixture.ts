@@ -31,13 +31,13 @@ export class Operator {
     return out;
   }
 
-  /** Restores a single node with a command line, starts it, and reads from it. */
+  /** Restores a single node with a command line, keeping its revision, and reads from it. */
   async restored<T>(line: string, read: (client: Client) => Promise<T>, login = {}): Promise<T> {
     const dataDir = mkdtempSync(join(this.#directory, 'restored-'));
     const [port = 0] = await freePorts(1);
     writeFileSync(`${dataDir}.conf`, `0 127.0.0.1 ${port}\n`);
     const member = ['--id=0', `--conf=${dataDir}.conf`, `--data-dir=${dataDir}`];
-    await this.succeed(`${line} ${member.join(' ')}`);
+    await this.succeed(`${line} --bump-revision=0 ${member.join(' ')}`);
     const server = new NodeProcess(['serve', ...member], dataDir);
     const client = connect({
       endpoints: [`127.0.0.1:${port}`],

@@ -125,6 +125,7 @@ export class ModelCluster {
       raft: leader,
       clock: this.#clock,
       protocolVersion: PROTOCOL_VERSION,
+      isSkipPending: () => false,
     });
     const background = { logTrim: { holdAfter: () => {} } };
     const member = { raft, background, store: this.#store, options: { clock: this.#clock } };

@@ -12,8 +12,8 @@ import { readSelection, requireTimeline, withBackup } from './open-backup.ts';
 
 /** Restores a backup. A failure leaves no data directory. */
 export async function restoreBackup(context: CommandContext, argv: ArgumentsCamelCase) {
-  const bumpRevision = (argv['bump-revision'] as number | undefined) ?? 0;
-  checkBump(bumpRevision, argv['mark-compacted'] === true);
+  const given = argv['bump-revision'] as number | undefined;
+  const bumpRevision = checkBump(given, argv['mark-compacted'] === true);
   const member = { ...(await readRestoredMember(context, argv)), bumpRevision };
   await withBackup(context, argv, async ({ reader, readerFor, line }) => {
     const { id, goal } = readSelection(argv);

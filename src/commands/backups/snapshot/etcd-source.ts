@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import type { ByteSource, EtcdHash } from '../../../../include/etcd-files.ts';
 import { BoltReader } from '../../../etcd/bbolt/reader.ts';
+import { WRITTEN_TRANSACTION } from '../../../etcd/bbolt/writer.ts';
 import { corruptFileError } from '../../../etcd/corruption.ts';
 import { hashKv } from '../../../etcd/database/hash-kv.ts';
 import { computeSnapshotStatus } from '../../../etcd/database/snapshot-status.ts';
@@ -43,8 +44,10 @@ export async function openEtcdSnapshot(
   const sha256 = hash.digest();
   if (!skipsHash && expected?.equals(sha256) === false)
     throw corruptFileError('its checksum is wrong');
+  const transaction = await withFile(path, (file) => new BoltReader(file).transaction);
   return {
     sha256,
+    isFromEtcd: transaction > WRITTEN_TRANSACTION,
     fill: (onProgress) => (map, directory) => importEtcdFile(map, path, directory, onProgress),
   };
 }

@@ -43,9 +43,9 @@ export function openSnapshot(
   return withPathInErrors(path, async () => {
     if (await isEtcdFile(path)) {
       const { openEtcdSnapshot } = await import('./etcd-source.ts');
-      const { sha256, fill } = await openEtcdSnapshot(path, onRead, skipsHash);
+      const { fill, ...source } = await openEtcdSnapshot(path, onRead, skipsHash);
       return {
-        sha256,
+        ...source,
         fill: (onProgress) => (map, to) => withPathInErrors(path, () => fill(onProgress)(map, to)),
       };
     }
@@ -55,7 +55,7 @@ export function openSnapshot(
       const countedChunks = counted(chunks, (doneBytes) => onProgress(doneBytes, sizeBytes));
       return fillFromSnapshot(countedChunks, facts.hash);
     };
-    return { sha256, fill };
+    return { sha256, isFromEtcd: false, fill };
   });
 }
 

@@ -1,6 +1,7 @@
 /** `kvorum snapshot restore FILE`: creates the data directory for a member of a new cluster. */
 
 import { dirname, resolve } from 'node:path';
+import { BUMP_BY_CLOCK } from '../../../../include/kvstore.ts';
 import type { ClusterConfig, NodeConfig } from '../../../../include/node.ts';
 import { nodeOf } from '../../../node/peers/nodes-conf.ts';
 import { firstConfiguration } from '../../../node/peers/roster.ts';
@@ -24,13 +25,8 @@ type Members = { readonly cluster: ClusterConfig; readonly self: NodeConfig };
 /** etcd's flags that describe the members. */
 const MEMBER_FLAGS = ['name', 'initial-cluster', 'initial-advertise-peer-urls'];
 
-/** The parsed flags of `snapshot restore`. */
-export type RestoreArguments = {
-  readonly bumpRevision: number;
-  readonly marksCompacted: boolean;
-  /** All flags, as yargs parsed them. */
-  readonly argv: Readonly<Record<string, unknown>>;
-};
+/** The flags of a restore, as yargs parsed them. */
+type RestoreFlags = Readonly<Record<string, unknown>>;
 
 /**
  * Restores a snapshot. Nothing is written until the file has been verified.
@@ -40,11 +36,12 @@ export type RestoreArguments = {
 export async function restoreSnapshot(
   context: CommandContext,
   path: string,
-  { bumpRevision, marksCompacted, argv }: RestoreArguments,
+  { argv }: { readonly argv: RestoreFlags; bumpRevision?: number; marksCompacted?: boolean },
 ): Promise<void> {
-  checkBump(bumpRevision, marksCompacted);
   const isCopy = argv.copy === true;
-  if (isCopy && bumpRevision > 0)
+  const marksCompacted = argv['mark-compacted'] === true;
+  const requested = checkBump(argv['bump-revision'] as number | undefined, marksCompacted);
+  if (isCopy && requested > 0)
     rejectArguments("--copy keeps the source's revisions: leave out --bump-revision");
   const member = await readRestoredMember(context, argv);
   const { dataDir, cluster, nodeId } = member;
@@ -53,11 +50,14 @@ export async function restoreSnapshot(
     if (line.isTty) line.show(`${what} ${progressBar(doneBytes, sizeBytes)}`);
   };
   const restore = async (file: string): Promise<void> => {
-    const { sha256, fill } = await openSnapshot(
+    const { sha256, isFromEtcd, fill } = await openSnapshot(
       file,
       (done, size) => show('checking', done, size),
       argv['skip-hash-check'] === true,
     );
+    // A migration continues its source's history, and etcd's own tools keep the revisions too.
+    const keepsRevisions = isCopy || isFromEtcd || context.isEtcdctl === true;
+    const bumpRevision = keepsRevisions && requested === BUMP_BY_CLOCK ? 0 : requested;
     // A member that was restored without --copy has other state, and must not join the copy.
     const token = isCopy ? `${member.token}\0copy` : member.token;
     const clusterId = restoredClusterId(cluster.clusterId, sha256, token, bumpRevision);
@@ -85,7 +85,7 @@ export async function restoreSnapshot(
 /** Reads the flags that describe the member to restore and its new cluster. */
 export async function readRestoredMember(
   { terminal, isEtcdctl = false }: CommandContext,
-  argv: RestoreArguments['argv'],
+  argv: RestoreFlags,
 ) {
   const flag = flagReader(argv, terminal.environment);
   const settings = readServerSettings(argv, terminal.environment);
@@ -122,7 +122,7 @@ function namesEtcdMember(flag: FlagReader, settings: ServerSettings, isEtcdctl: 
 }
 
 /** Reads the members from nodes.conf, or describes a single node. */
-function readNativeMembers(argv: RestoreArguments['argv'], settings: ServerSettings): Members {
+function readNativeMembers(argv: RestoreFlags, settings: ServerSettings): Members {
   const single = singleNode(settings);
   if (single !== undefined) return single;
   if (argv.listen !== undefined)
@@ -131,7 +131,7 @@ function readNativeMembers(argv: RestoreArguments['argv'], settings: ServerSetti
   return { cluster, self: nodeOf(cluster, readNodeId(settings)) };
 }
 
-async function readEtcdMembers(argv: RestoreArguments['argv'], flag: FlagReader): Promise<Members> {
+async function readEtcdMembers(argv: RestoreFlags, flag: FlagReader): Promise<Members> {
   if (argv.id !== undefined || argv.conf !== undefined) {
     rejectArguments('--initial-cluster cannot be combined with --id or --conf');
   }

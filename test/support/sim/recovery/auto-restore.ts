@@ -1,10 +1,9 @@
 /** What `--backup-auto-restore` does before a node starts, on a simulated machine. */
 
-import { FIRST_START_BUMP } from '../../../../include/backup.ts';
 import { findOtherCluster, type ProbePeers } from '../../../../src/server/backup/probe-peers.ts';
 import type { Backups } from './backups.ts';
 import type { Run } from './machine.ts';
-import { report, restoreVolume } from './operator.ts';
+import { report, restoreVolume, usualBumpOf } from './operator.ts';
 import type { Site } from './site.ts';
 
 /** Fills the empty volume of a listed member with the latest backup, unless its cluster runs. */
@@ -15,7 +14,7 @@ export async function restoreAtFirstStart(site: Site, backups: Backups, run: Run
   const backup = await backups.read();
   if (typeof backup === 'string') return;
   const { cluster, id: nodeId } = flags;
-  const restore = { backup, cluster, nodeId, bumpRevision: FIRST_START_BUMP };
+  const restore = { backup, cluster, nodeId, bumpRevision: usualBumpOf([machine]) };
   const draft = await restoreVolume(site, machine, restore);
   site.volumes.delete(draft);
   const probe: ProbePeers = async (peers, clusterId) =>

@@ -1,5 +1,6 @@
 /** Carries out the steps of an option, by interpreting the commands that it prints. */
 
+import { BUMP_BY_CLOCK } from '../../../../../include/kvstore.ts';
 import { KvorumError } from '../../../../../include/rpc.ts';
 import { parsePoint } from '../../../../../src/backup/restore/point.ts';
 import { messageOf } from '../../../../../src/base/errors.ts';
@@ -26,6 +27,7 @@ const SHELL = {
   setAside: /^\(cd \S+ && mkdir -m 700 (\S+) && for .* \|\| (mv|cp -a) \$f /,
   copyBack: new RegExp(`^cp -a ${DATA_DIR}/(\\S+)/\\* ${DATA_DIR}$`),
   clearConflict: /^rm -f \S+\/conflict$/,
+  clearForce: /^rm -f \S+\/force-used$/,
   writeConf: /^printf /,
   moveDraft: /^mv (\S+)\/\* \S+ && rmdir \1$/,
 } as const;
@@ -113,6 +115,7 @@ export class Steps {
     } else if (SHELL.moveDraft.test(command)) this.#fill(machine, this.#drafts.get(machine)!);
     else if (SHELL.clearConflict.test(command))
       machine.volume.directory.open().saveConflict(undefined);
+    else if (SHELL.clearForce.test(command)) machine.volume.directory.open().saveForceUsed(false);
     else throw new Error('the simulator does not know this command');
   }
 
@@ -164,7 +167,7 @@ export class Steps {
     const { bootstrap } = readServer(member, this.#confs.get(conf ?? ''), site.scratchDir);
     if (bootstrap.kind !== 'listed') throw new Error(bootstrap.kind);
     const { cluster, id: nodeId } = bootstrap;
-    const bumpRevision = Number(flags['bump-revision'] ?? 0);
+    const bumpRevision = Number(flags['bump-revision'] ?? BUMP_BY_CLOCK);
     const volume = await restoreVolume(site, machine, { backup, cluster, nodeId, bumpRevision });
     this.restored = backup;
     const dataDir = flags['data-dir']!;

@@ -1,0 +1,48 @@
+/**
+ * Moves the revision and the v2 index past all that a lost history may have issued, after a restore
+ * or a force. reads/skipped-revisions.ts rejects the revisions in between.
+ *
+ * The data cannot tell how far to go: a fixed amount would give two restores of one snapshot the
+ * same revisions. So the new revision is the time in microseconds. No cluster keeps up a million
+ * writes per second, and every earlier history, whether it has skipped or not, is thus below it.
+ *
+ * The members of a cluster are restored at different times, and must agree. A restore therefore
+ * only marks the store, which skips when it applies the first leader's first entry, a stamp.
+ */
+
+import { FrameType, sinceVersion, supports } from '../../../include/rpc.ts';
+import { savePendingSkip } from '../records/pending-skip.ts';
+import type { StoreState } from '../state/store-state.ts';
+import { restartHistory } from '../state/v2-history.ts';
+import { raiseClusterVersion } from './downgrade.ts';
+
+/** The time of revision 0: the start of 2020, in Unix milliseconds. */
+const EPOCH_MS = 1_577_836_800_000;
+
+const REVISIONS_PER_MS = 1_000;
+
+/** Revisions must stay below 2^53. A clock that gives more than this is past the year 2160. */
+const CLOCK_REVISION_MAX = 2 ** 52;
+
+/** The amount to skip if the clock is of no use: more than the writes that can be lost. */
+const FALLBACK_COUNT = 1_000_000_000;
+
+/** Makes a store that is being restored skip ahead at its next stamp. */
+export function deferSkip(state: StoreState): void {
+  // An older release would ignore the record, and diverge. This version keeps it out.
+  raiseClusterVersion(state, sinceVersion('skipped-revisions'));
+  savePendingSkip(state, true);
+}
+
+/** Skips ahead to a time in Unix milliseconds. No removal of v2 nodes may be in progress. */
+export function skipRevisions(state: StoreState, timeMs: number): void {
+  state.revision = skipFrom(state.revision, timeMs);
+  if (supports(state.clusterVersion, FrameType.V2Write))
+    restartHistory(state, skipFrom(state.v2.index, timeMs), timeMs);
+  savePendingSkip(state, false);
+}
+
+function skipFrom(current: number, timeMs: number): number {
+  const byClock = (Math.floor(timeMs) - EPOCH_MS) * REVISIONS_PER_MS;
+  return byClock > current && byClock <= CLOCK_REVISION_MAX ? byClock : current + FALLBACK_COUNT;
+}
