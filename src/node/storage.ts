@@ -9,7 +9,7 @@ import { hasIncarnations, type NodeMachine, type NodeOptions } from './options.t
 import { firstConfiguration } from './peers/roster.ts';
 import { generateReplacement } from './standing/own-incarnation.ts';
 import type { DataDirectory } from './start/data-directory.ts';
-import { startForced } from './start/forced-start.ts';
+import { isForceDue, isMoveDue, startForced } from './start/forced-start.ts';
 import { ensureIncarnation, isLostLog, isReplaceable, renewIfEmpty } from './start/incarnation.ts';
 import { reconcile } from './start/reconcile.ts';
 import { checkStart, checkTermUsable, RETURNED_COPY_REASON } from './start/start-checks.ts';
@@ -27,23 +27,25 @@ export type NodeStorage = {
 
 /** Locks the directory and recovers the WAL and the store. @throws NodeFault (as rejection) */
 export async function openStorage(
-  options: NodeOptions,
+  given: NodeOptions,
   machine: NodeMachine,
   onSynced: (ticket: number) => void,
   onFatal: (cause: unknown) => void,
+  isJustForced = false,
 ): Promise<NodeStorage> {
-  const { id: nodeId, cluster, volume, hasRunBefore = false } = options;
+  const { id: nodeId, cluster, volume, hasRunBefore = false } = given;
   const { clusterId } = cluster;
   const { random } = machine;
   const directory = await machine.openDirectory({
-    path: options.dataDir,
+    path: given.dataDir,
     clusterId,
     nodeId,
     volume,
   });
-  const diskRetry = new ShortageRetry(options.clock, options.log);
+  const diskRetry = new ShortageRetry(given.clock, given.log);
   let store: Store | undefined;
   try {
+    const options = { ...given, forcesNewCluster: !isJustForced && isForceDue(given, directory) };
     if (hasIncarnations(options)) ensureIncarnation(directory, random, hasRunBefore);
     store = withStoreCheck(await machine.openStore(directory.path, diskRetry), directory, onFatal);
     directory.checkInPlace();
@@ -57,25 +59,24 @@ export async function openStorage(
     const recovered = reconcile(wal, opened.recovered, store, directory);
     renewIfEmpty(directory, random, wal);
     const storage = { directory, diskRetry, wal, recovered, store };
-    if (options.forcesNewCluster !== true) {
+    if (!options.forcesNewCluster && !isMoveDue(options, storage)) {
       checkTermUsable(recovered, directory.walPath);
       return storage;
     }
-    const forced = await startForced(options, storage, random);
-    if (forced !== undefined) return { ...storage, recovered: forced };
+    await startForced(options, storage, random);
   } catch (cause) {
     await store?.close();
     await directory.close();
     throw cause;
   }
-  // The revision was bumped. Close everything and reopen from disk.
+  // The member was forced. Close everything and reopen from disk.
   try {
     diskRetry.close();
     await store.close();
   } finally {
     await directory.close();
   }
-  return openStorage({ ...options, forcesNewCluster: false }, machine, onSynced, onFatal);
+  return openStorage(given, machine, onSynced, onFatal, true);
 }
 
 /** Takes the vote from a running member's copy that was put back, until it is readmitted. */

@@ -12,13 +12,13 @@ import { rejectArguments } from '../line/errors.ts';
  * @throws CommandError
  */
 export function readForceFlags(
-  { get, label }: ServerSettings,
+  { get, isGiven, label }: ServerSettings,
   isForced: boolean,
   isAddressGiven: boolean,
 ): ServerConfig['forceNewCluster'] {
-  const bumpRevision = readBump(get);
+  const given = isGiven('bump-revision') ? readBump(get) : undefined;
   const acceptsDataLoss = get('accept-data-loss');
-  checkBump(bumpRevision, get('mark-compacted'));
+  const bumpRevision = checkBump(given, get('mark-compacted'));
   if (isForced)
     return {
       bumpRevision,
@@ -27,14 +27,14 @@ export function readForceFlags(
     };
   const force = label('force-new-cluster');
   if (acceptsDataLoss) rejectArguments(`${label('accept-data-loss')} requires ${force}`);
-  if (bumpRevision === 0) return undefined;
+  if (!given) return undefined;
   return rejectArguments(
     `${label('bump-revision')} and ${label('mark-compacted')} require ${force}`,
   );
 }
 
 /** An invalid bump has the exit code of wrong arguments, as it has in `snapshot restore`. */
-function readBump(get: ServerSettings['get']): number {
+function readBump(get: ServerSettings['get']): number | undefined {
   try {
     return get('bump-revision');
   } catch (cause) {

@@ -1,6 +1,6 @@
 /**
- * `--force-new-cluster --bump-revision`: moves the survivor's revision past those that the lost
- * members may have issued, and compacts up to it, before the node serves.
+ * Moves a forced member's revision past those that the lost members may have issued, before the
+ * node serves.
  *
  * No log entry describes the bump, so no member may ever rebuild the state by replaying the log
  * across it. The bump is therefore stored as the effect of an index one past the end of the log, in
@@ -10,10 +10,9 @@
  * A crash before that flush leaves the revision unchanged, and the same flags repeat the work.
  */
 
-import { FLUSH_BYTES } from '../../../include/kvstore.ts';
-import { EntryType, type NodeId } from '../../../include/node.ts';
+import { BUMP_BY_CLOCK, FLUSH_BYTES } from '../../../include/kvstore.ts';
+import { EntryType } from '../../../include/node.ts';
 import { assert } from '../../base/assert.ts';
-import { isAlone } from '../../base/configuration.ts';
 import { reportStartProgress } from '../../base/start-progress.ts';
 import type { Store } from '../../kvstore/store.ts';
 import { decodeCommand } from '../../rpc/codecs/command.ts';
@@ -23,24 +22,18 @@ import { applyStamp } from '../state-machine/stamp.ts';
 import type { Recovered } from '../wal/recover.ts';
 
 /**
- * Returns whether an earlier start has already made this bump: the member has no others to remove,
- * and its history is compacted beyond `count`, as every bump by `count` leaves it.
- */
-export function isBumped(id: NodeId, recovered: Recovered, store: Store, count: number): boolean {
-  const applied = store.applied();
-  const unapplied = recovered.entries.filter(({ index }) => index > applied.index);
-  const placed = createConfigurations(applied.index, applied.configuration, unapplied);
-  const wasAlone = placed.every(({ configuration }) => isAlone(configuration, id));
-  return wasAlone && store.compactRevision() > count;
-}
-
-/**
- * Applies the whole log, adds `count` to the revision, compacts, and flushes.
+ * Applies the whole log, raises the revision, and flushes.
  *
  * @param forced a synced log that ends with the forced configuration, so all of it will commit
+ * @param count BUMP_BY_CLOCK, or an amount to add, up to which the store is then compacted
  * @throws StoreError, StoreCorruption (as rejection)
  */
-export async function bumpRevision(forced: Recovered, store: Store, count: number): Promise<void> {
+export async function bumpRevision(
+  forced: Recovered,
+  store: Store,
+  count: number,
+  wallMs: number,
+): Promise<void> {
   const { snapshot, entries } = forced;
   assert(entries.at(-1)?.type === EntryType.Configuration, 'the log ends with a configuration');
   const placed = createConfigurations(snapshot.index, snapshot.configuration, entries);
@@ -55,11 +48,13 @@ export async function bumpRevision(forced: Recovered, store: Store, count: numbe
     }
     applyStamp(store, { type, data });
     store.setApplied({ index, term, configuration: configurationAsOf(placed, index) });
-    // Nothing is flushed between the forced configuration and the bump: isBumped relies on that.
     if (command !== undefined && store.unflushedBytes() >= FLUSH_BYTES) await flush(store);
   }
+  // A removal of v2 nodes still adds events, at the old indexes.
+  await finishDeletions(store, store.v2.isRemoving);
   const last = store.applied();
-  store.bumpRevision(count);
+  if (count === BUMP_BY_CLOCK) store.skipRevisions(wallMs);
+  else store.bumpRevision(count);
   store.setApplied({ ...last, index: last.index + 1 });
   await flush(store);
 }

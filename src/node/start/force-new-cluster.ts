@@ -94,7 +94,6 @@ export function forceNewCluster(
   const plain = encodeConfiguration(forOlderRelease(alone));
   const isTermExhausted = recovered.hardState.term >= TERM_USABLE_MAX;
   const isAlone = plain.equals(encodeConfiguration(forOlderRelease(configuration)));
-  // A flag that was left in a service file must not begin a new history at every restart.
   if (isAlone && !isTermExhausted && !isAlwaysWritten) return recovered;
 
   const term = Math.max(lastTermOf(recovered), isTermExhausted ? 0 : recovered.hardState.term) + 1;
@@ -112,7 +111,8 @@ export function forceNewCluster(
   return { ...recovered, hardState, entries: [...entries, entry] };
 }
 
-function movedTo(record: MemberRecord, place: ForcedPlace | undefined): MemberRecord {
+/** Returns a member's record with a new place, or the same record if it is there already. */
+export function movedTo(record: MemberRecord, place: ForcedPlace | undefined): MemberRecord {
   if (place === undefined || peerAddressesOf(record).some((each) => isAt(each, place)))
     return record;
   const { peerUrls: _peerUrls, clientUrls: _clientUrls, ...rest } = record;

@@ -1,5 +1,12 @@
-/** The steps of a start with `--force-new-cluster`, with or without `--bump-revision`. */
+/**
+ * The steps of a start with `--force-new-cluster`.
+ *
+ * The flag is easily left in a service file. A second force would then remove the members that have
+ * joined since, and drop the writes that only they have. So the directory records that the flag has
+ * acted, before any member can join, and only a start without the flag removes that record.
+ */
 
+import { BUMP_BY_CLOCK } from '../../../include/kvstore.ts';
 import type { Log } from '../../../include/log.ts';
 import {
   ANCESTORS_MAX,
@@ -12,25 +19,29 @@ import {
   type NodeId,
 } from '../../../include/node.ts';
 import { assert } from '../../base/assert.ts';
+import type { Clock } from '../../base/clock.ts';
+import { isAlone } from '../../base/configuration.ts';
 import type { Random } from '../../base/random.ts';
 import type { Store } from '../../kvstore/store.ts';
-import { rosterOfNodes } from '../peers/roster.ts';
+import { recordOf, rosterOfNodes } from '../peers/roster.ts';
 import { createConfigurations, latestConfiguration } from '../raft/configurations.ts';
 import { generateIncarnation } from '../standing/own-incarnation.ts';
 import type { Recovered } from '../wal/recover.ts';
 import type { Wal } from '../wal/wal.ts';
-import { bumpRevision, isBumped } from './bump-revision.ts';
+import { bumpRevision } from './bump-revision.ts';
 import type { DataDirectory } from './data-directory.ts';
 import { checkForceable } from './force-checks.ts';
-import { type ForcedPlace, forceNewCluster, type Survivor } from './force-new-cluster.ts';
+import { type ForcedPlace, forceNewCluster, movedTo, type Survivor } from './force-new-cluster.ts';
 import type { StartingNode } from './start-checks.ts';
 
 /** The options of the node that a forced start uses. */
 export type ForcedStartOptions = StartingNode & {
   readonly cluster: ClusterConfig;
+  readonly forcesNewCluster?: boolean;
   readonly bumpRevision?: number;
   readonly acceptsDataLoss?: boolean;
   readonly forcedPlace?: ForcedPlace | undefined;
+  readonly clock: Pick<Clock, 'wallMs'>;
   readonly log: Log;
 };
 
@@ -42,31 +53,57 @@ export type ForcedFiles = {
   readonly store: Store;
 };
 
+/** Returns whether this start forces the directory. Call it once per start, before any check. */
+export function isForceDue(
+  { forcesNewCluster, log }: Pick<ForcedStartOptions, 'forcesNewCluster' | 'log'>,
+  directory: DataDirectory,
+): boolean {
+  if (!directory.isForceUsed()) return forcesNewCluster === true;
+  if (forcesNewCluster !== true) directory.saveForceUsed(false);
+  else {
+    log.warn('new cluster not forced again', {
+      remedy: 'remove --force-new-cluster; it acts again only after a start without it',
+    });
+  }
+  return false;
+}
+
 /**
- * Removes the other members, and bumps the revision or warns that it was not bumped.
+ * Returns whether a used flag names an address that the member is not at, as after a force that
+ * could not listen. A member that is still alone, with all of its data, can move without a loss.
+ */
+export function isMoveDue(
+  { id, forcedPlace }: ForcedStartOptions,
+  { directory, recovered }: ForcedFiles,
+): boolean {
+  if (forcedPlace === undefined || !directory.isForceUsed()) return false;
+  const configuration = configurationOf(recovered);
+  const self = configuration.roster && recordOf(configuration.roster, id);
+  if (self === undefined || needsNewHistory(directory)) return false;
+  return isAlone(configuration, id) && movedTo(self, forcedPlace) !== self;
+}
+
+/**
+ * Removes the other members, and raises the revision. It closes the WAL, so the caller must reopen
+ * that and the store.
  *
- * @returns the log's new content. Undefined after a bump: the WAL is then closed, and the caller
- * must reopen it and the store.
  * @throws NodeFault, StoreError, StoreCorruption (as rejection)
  */
 export async function startForced(
   options: ForcedStartOptions,
   files: ForcedFiles,
   random: Random,
-): Promise<Recovered | undefined> {
-  const { id, log, dataDir, bumpRevision: count = 0 } = options;
-  const { recovered, wal, store } = files;
+): Promise<void> {
+  const { log, clock, dataDir } = options;
+  const { directory, recovered, wal, store } = files;
   const survivor = checkSurvivor(options, files, random);
   const { listedId } = options.forcedPlace ?? {};
   // Later starts have the new member list but not the flag, and would refuse the directory.
-  if (listedId !== undefined) files.directory.saveBornId(listedId);
-  if (count === 0 || isBumped(id, recovered, store, count)) {
-    const forced = forceNewCluster(survivor, recovered, wal);
-    if (count > 0) warnOfSkippedBump(log, count, store.compactRevision());
-    else if (forced !== recovered) warnOfReuse(log);
-    return forced;
-  }
-  const forced = forceNewCluster({ ...survivor, isAlwaysWritten: true }, recovered, wal);
+  if (listedId !== undefined) directory.saveBornId(listedId);
+  const count = bumpOf(options, files);
+  // Only a new history ends some states, so even a member that is alone may need the entry.
+  const isAlwaysWritten = count !== 0 || needsNewHistory(directory);
+  const forced = forceNewCluster({ ...survivor, isAlwaysWritten }, recovered, wal);
   // Uncommitted entries may be applied only once the forced configuration is synced.
   await new Promise<void>((resolve) => wal.close(resolve));
   // Closing also completes if the write has failed.
@@ -74,19 +111,41 @@ export async function startForced(
     const where = { path: dataDir, remedy: 'check the disk, then start with the same flags' };
     throw new NodeFault(FaultKind.DirectoryUnusable, 'the WAL cannot be written', where);
   }
-  await bumpRevision(forced, store, count);
-  log.warn('new cluster forced, revision bumped', { by: count, revision: store.revision() });
-  return undefined;
+  if (count !== 0) await bumpRevision(forced, store, count, clock.wallMs());
+  // Last, so that a start that was interrupted can be repeated.
+  directory.saveForceUsed(true);
+  if (count !== 0) log.warn('new cluster forced, revision bumped', { revision: store.revision() });
+  else if (forced !== recovered) log.warn('new cluster forced, revisions kept');
+}
+
+/** Returns the amount to add to the revision, or BUMP_BY_CLOCK. */
+function bumpOf(
+  { bumpRevision: count = 0 }: ForcedStartOptions,
+  { directory, wal, store }: ForcedFiles,
+): number {
+  // A member that only moves has been bumped already.
+  if (directory.isForceUsed()) return 0;
+  // A first start has lost nothing, and a migration's copy has the revisions of its source.
+  const keepsRevisions = wal.lastIndex === 0 || store.copy.isFollowing();
+  return count === BUMP_BY_CLOCK && keepsRevisions ? 0 : count;
+}
+
+function needsNewHistory(directory: DataDirectory): boolean {
+  return directory.incarnation()?.isRejoining === true || directory.conflict() !== undefined;
+}
+
+function configurationOf({ snapshot, entries }: Recovered): Configuration {
+  const placed = createConfigurations(snapshot.index, snapshot.configuration, entries);
+  return latestConfiguration(placed).configuration;
 }
 
 /** Returns the survivor to force. @throws NodeFault ForceRefused */
 function checkSurvivor(
   { id, cluster, acceptsDataLoss = false, forcedPlace }: ForcedStartOptions,
-  { directory, recovered: { snapshot, entries }, wal }: ForcedFiles,
+  { directory, recovered, wal }: ForcedFiles,
   random: Random,
 ): Survivor {
-  const placed = createConfigurations(snapshot.index, snapshot.configuration, entries);
-  const { configuration } = latestConfiguration(placed);
+  const configuration = configurationOf(recovered);
   const own = directory.incarnation();
   const conflict = directory.conflict();
   const facts = { id, lastIndex: wal.lastIndex, configuration, own, conflict };
@@ -95,8 +154,6 @@ function checkSurvivor(
     id,
     roster: rosterOfNodes(cluster.nodes),
     place: forcedPlace,
-    // Only a new history ends these two states, so even a member that is alone needs the entry.
-    isAlwaysWritten: own?.isRejoining === true || conflict !== undefined,
     beginHistory: (old, lastIndex) => beginHistory(id, directory, random, old, lastIndex),
   };
 }
@@ -127,19 +184,4 @@ function beginHistory(
   directory.saveMismatch(undefined);
   const members = [{ id, incarnation, isAdmitted: true }];
   return old && { cluster: generateIncarnation(random), isUpgraded: old.isUpgraded, members };
-}
-
-function warnOfReuse(log: Log): void {
-  log.warn('new cluster forced, revisions may be reused', {
-    risk: 'if this member lagged, watches miss events and fencing tokens go backwards',
-    remedy: 'restart with --force-new-cluster --bump-revision 1000000000 --mark-compacted',
-  });
-}
-
-function warnOfSkippedBump(log: Log, count: number, compactRevision: number): void {
-  log.warn('revision not bumped again', {
-    reason: `this is already the only member, and it is compacted to revision ${compactRevision}`,
-    by: count,
-    remedy: 'remove the flags, or bump by at least the compacted revision',
-  });
 }

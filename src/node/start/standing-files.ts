@@ -51,8 +51,15 @@ export function openStandingFiles(
   guard: WriteGuard,
 ): Pick<
   IncarnationStorage,
-  'conflict' | 'saveConflict' | 'mismatch' | 'saveMismatch' | 'ancestors' | 'saveAncestors'
-> & { isForceUsed: () => boolean; saveForceUsed: (isUsed: boolean) => void } {
+  | 'conflict'
+  | 'saveConflict'
+  | 'mismatch'
+  | 'saveMismatch'
+  | 'ancestors'
+  | 'saveAncestors'
+  | 'isForceUsed'
+  | 'saveForceUsed'
+> {
   let conflict = readConflictFile(path);
   let mismatch = readMismatchFile(path);
   let ancestors = readAncestorsFile(path);

@@ -58,7 +58,7 @@ export function checkStart(start: Start, directory: DirectoryFacts, store: Store
   if (isAllowed) return;
   const remedy =
     'restore a snapshot, or check the copy with kvorum diagnose and start it once with ' +
-    '--force-new-cluster --accept-data-loss --bump-revision=1000000000 --mark-compacted';
+    '--force-new-cluster --accept-data-loss';
   const what = `${RETURNED_COPY_REASON}, so it may lack acknowledged writes`;
   throw new NodeFault(FaultKind.LogRolledBack, what, { path: start.dataDir, remedy });
 }

@@ -16,7 +16,5 @@ data:
     force-new-cluster: true
     {{- /* The time is included because a reinstall over kept volumes repeats revisions. */}}
     force-token: {{ $.Values.forceToken | default (printf "revision-%d-%s" $.Release.Revision (now | unixEpoch)) | quote }}
-    bump-revision: 1000000000
-    mark-compacted: true
     {{- end }}
   {{- end }}

@@ -1,9 +1,9 @@
-/** `--force-new-cluster --bump-revision`: once, across crashes, and for members that join later. */
+/** The revision after `--force-new-cluster`: once, across crashes, and for later members. */
 
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { DELETE_AT_ONCE_KEYS_MAX } from '../../../../include/kvstore.ts';
+import { BUMP_BY_CLOCK, DELETE_AT_ONCE_KEYS_MAX } from '../../../../include/kvstore.ts';
 import { type Log, NO_LOG } from '../../../../include/log.ts';
 import { ErrorCode } from '../../../../include/rpc.ts';
 import { readServerSettings } from '../../../../src/commands/server/flags.ts';
@@ -16,6 +16,7 @@ import { until } from '../../../support/wait.ts';
 
 const BUMP = 1_000_000;
 const BUMPING = { forcesNewCluster: true, bumpRevision: BUMP };
+const SKIPPING = { forcesNewCluster: true, bumpRevision: BUMP_BY_CLOCK };
 
 /** Stops a cluster of two. Node 0 keeps its log, none of which its store has applied. */
 async function lose(t: Test, deletedCount = 0) {
@@ -44,7 +45,7 @@ async function restart(cluster: GrowingCluster, options: Partial<NodeOptions>) {
   const client = cluster.client([0]);
   const { revision } = await client.range('d/0');
   await client.close();
-  return { revision, warnings: warnings.filter((event) => event.includes('revision')) };
+  return { revision, warnings: warnings.filter((event) => event.includes('forced')) };
 }
 
 t.test('the bump follows the whole log, happens once, and reaches new members', async (t) => {
@@ -56,7 +57,7 @@ t.test('the bump follows the whole log, happens once, and reaches new members', 
   });
   t.strictSame(await restart(cluster, BUMPING), {
     revision: bumped,
-    warnings: ['revision not bumped again'],
+    warnings: ['new cluster not forced again'],
   });
   const client = cluster.client([0]);
   await t.rejects(client.range('d/0', { revision }), { code: ErrorCode.Compacted });
@@ -71,13 +72,52 @@ t.test('the bump follows the whole log, happens once, and reaches new members', 
   t.equal(joined!.store.hash(), own!.store.hash());
 });
 
-t.test('forcing without a bump warns, and the bump can follow', async (t) => {
+t.test('a force skips ahead, and its history stays readable', async (t) => {
+  const { cluster, revision: old } = await lose(t);
+  const { revision } = await restart(cluster, SKIPPING);
+  t.ok(revision > old + 1_000_000_000);
+  const client = cluster.client([0]);
+  t.equal(`${(await client.get('d/0', { revision: old }))?.value}`, 'kept');
+  await t.rejects(client.get('d/0', { revision: old + 1 }), { code: ErrorCode.Compacted });
+  await restart(cluster, {});
+  t.ok((await restart(cluster, SKIPPING)).revision > revision, 'a sole member skips too');
+});
+
+t.test('a bump of 0 keeps the revision, and so does a first start', async (t) => {
   const { cluster, revision } = await lose(t);
-  t.strictSame(await restart(cluster, { forcesNewCluster: true }), {
+  t.strictSame(await restart(cluster, { forcesNewCluster: true, bumpRevision: 0 }), {
     revision,
-    warnings: ['new cluster forced, revisions may be reused'],
+    warnings: ['new cluster forced, revisions kept'],
   });
-  t.equal((await restart(cluster, BUMPING)).revision, revision + BUMP);
+  const first = await GrowingCluster.start(t, SKIPPING);
+  t.equal((await first.client().put('a', '')).revision, 2);
+});
+
+t.test('a flag that stays set acts again only after a start without it', async (t) => {
+  const { cluster } = await lose(t);
+  const memberCount = () => cluster.nodes.get(0)!.member.raft.configuration.roster!.members.length;
+  const { revision } = await restart(cluster, SKIPPING);
+  await cluster.add(cluster.client([0]), true);
+  const elsewhere = { address: '127.0.0.1', port: await cluster.choosePort(), clientPort: 0 };
+  for (const more of [{}, { acceptsDataLoss: true, forcedPlace: elsewhere }]) {
+    t.strictSame(await restart(cluster, { ...SKIPPING, ...more }), {
+      revision,
+      warnings: ['new cluster not forced again'],
+    });
+    t.equal(memberCount(), 2);
+  }
+  t.strictSame(await restart(cluster, {}), { revision, warnings: [] });
+  await restart(cluster, SKIPPING);
+  t.equal(memberCount(), 1);
+});
+
+t.test('a used flag still moves a member that is alone', async (t) => {
+  const { cluster } = await lose(t);
+  const { revision } = await restart(cluster, SKIPPING);
+  const port = await cluster.choosePort();
+  cluster.ports.set(0, port);
+  const forcedPlace = { address: '127.0.0.1', port, clientPort: undefined };
+  t.equal((await restart(cluster, { ...SKIPPING, forcedPlace })).revision, revision);
 });
 
 t.test('a crash before the flush repeats the bump; one after it needs no flags', async (t) => {
@@ -108,6 +148,8 @@ t.test('the flags are accepted only together', async (t) => {
   const all = { 'force-new-cluster': 'true', 'bump-revision': '5', 'mark-compacted': 'true' };
   t.strictSame(read(all), { bumpRevision: 5 });
   t.strictSame(read({}), undefined);
+  t.strictSame(read({ 'force-new-cluster': 'true' }), { bumpRevision: BUMP_BY_CLOCK });
+  t.strictSame(read({ 'force-new-cluster': 'true', 'bump-revision': '0' }), { bumpRevision: 0 });
   t.throws(() => read({ ...all, 'force-new-cluster': 'false' }), /require --force-new-cluster/);
   t.throws(() => read({ ...all, 'mark-compacted': 'false' }), /is required with/);
   t.throws(() => read({ ...all, 'bump-revision': '0' }), /with --bump-revision only/);

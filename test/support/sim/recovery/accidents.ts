@@ -16,6 +16,7 @@ import type { Backups } from './backups.ts';
 import { type Copies, loggedKeysOf } from './copies.ts';
 import type { Machine, Run } from './machine.ts';
 import {
+  BUMP_REVISION,
   CHANGE_MS_MAX,
   changeCluster,
   hasJoined,
@@ -24,6 +25,7 @@ import {
   pointAt,
   report,
   restoreVolume,
+  usualBumpOf,
   waitFor,
 } from './operator.ts';
 import type { Site } from './site.ts';
@@ -54,7 +56,10 @@ export const OLD_VERSIONS: readonly number[] = MINOR_RELEASES.slice(1, -1).map(
 /** The time in which empty members elect a leader. */
 export const FOUNDING_MS = 3_000;
 
-const BUMP_REVISION = 1_000_000;
+/** Chooses the default bump, an amount, or none. */
+function pickBump(site: Site, machines: readonly Machine[]): number {
+  return site.oneIn(2) ? usualBumpOf(machines) : site.pick([0, 0, BUMP_REVISION]);
+}
 
 /** All accidents, by name. */
 export const ACCIDENTS: Readonly<Record<string, Accident>> = {
@@ -264,7 +269,7 @@ async function forceCopy(stage: Stage, [original]: readonly Machine[]): Promise<
   const isSole = volume.provenance.state?.configuration.voters.length === 1;
   const forcedPlace = stage.isAdvised || isSole || site.oneIn(2) ? spare.forcedPlace : undefined;
   spare.start({
-    bumpRevision: site.oneIn(2) ? BUMP_REVISION : 0,
+    bumpRevision: pickBump(site, [spare]),
     acceptsDataLoss: true,
     forcedPlace,
   });
@@ -313,7 +318,7 @@ async function force(stage: Stage, [chosen, ...others]: readonly Machine[]): Pro
   const rejoins = site.oneIn(2);
   await Promise.all([chosen, ...others].map((machine) => machine.stop()));
   chosen.crash('kill');
-  const bumpRevision = site.oneIn(2) ? BUMP_REVISION : 0;
+  const bumpRevision = pickBump(site, [chosen]);
   chosen.start({ bumpRevision, acceptsDataLoss: site.oneIn(2) });
   pending.push(() => chosen.start());
   for (const machine of others) {
@@ -330,7 +335,7 @@ async function force(stage: Stage, [chosen, ...others]: readonly Machine[]): Pro
 
 /**
  * Restores a backup as a cluster of the victims, and keeps their old volumes. The operator may
- * forget the bump on a machine, or leave its directory empty.
+ * give a machine another bump, or leave its directory empty.
  */
 export async function restore(stage: Stage, victims: readonly Machine[]): Promise<void> {
   const { site, backups } = stage;
@@ -338,10 +343,10 @@ export async function restore(stage: Stage, victims: readonly Machine[]): Promis
   if (backup === undefined) return;
   const machines = site.machines.filter((machine) => victims.includes(machine));
   const shared = { backup, cluster: listMachines(machines) };
-  const usualBump = site.oneIn(3) ? 0 : BUMP_REVISION;
+  const usualBump = pickBump(site, machines);
   const volumes: Volume[] = [];
   for (const [nodeId, machine] of machines.entries()) {
-    const bumpRevision = site.oneIn(6) ? BUMP_REVISION - usualBump : usualBump;
+    const bumpRevision = site.oneIn(5) ? pickBump(site, machines) : usualBump;
     const restored = { ...shared, nodeId, bumpRevision };
     volumes.push(
       site.oneIn(8) ? site.createVolume() : await restoreVolume(site, machine, restored),
