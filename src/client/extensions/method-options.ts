@@ -89,7 +89,7 @@ export const METHOD_OPTIONS: Readonly<Record<MethodName, OptionsArgument>> = {
   deleteRateLimit: after(1),
   sessions: after(0, { ...NODE_FIELDS, from: number }),
   endSession: after(1),
-  snapshot: after(1, { ...NODE_FIELDS, format: object }),
+  snapshot: after(1, { ...NODE_FIELDS, format: object, serializable: boolean }),
   moveLeader: after(1),
   members: after(0, { serializable: boolean }),
   addMember: after(1, FORCE_FIELDS),

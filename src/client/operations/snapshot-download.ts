@@ -33,7 +33,6 @@ import type { Connection } from '../../rpc/connections/connection.ts';
 import { dial, type OpenStream } from '../../rpc/connections/dial.ts';
 import { CONNECTION_TICK_MS, DOWNLOAD_LIMITS } from '../../rpc/connections/limits.ts';
 import { FlushQueue } from '../../rpc/frames/flush-queue.ts';
-import { requiresLogin } from '../routing/call.ts';
 import { beginLogin, type Credentials, endLogin, LOGIN_ID } from '../routing/credentials.ts';
 import type { Endpoint } from '../routing/endpoint.ts';
 import type { HistoryGuard } from '../routing/history-guard.ts';
@@ -47,6 +46,12 @@ const READ_ID = 3;
 
 /** Milliseconds between attempts of the linearizable read, which an election makes fail. */
 const READ_RETRY_MS = 100;
+
+/** The errors of that read which a member without a quorum, or far behind it, returns. */
+const NOT_CURRENT: ReadonlySet<ErrorCode> = new Set([
+  ...[ErrorCode.NoLeader, ErrorCode.TimedOut, ErrorCode.TooManyRequests],
+  ...[ErrorCode.SnapshotFailed, ErrorCode.CorruptCluster],
+]);
 
 const RESCUE_REMEDY =
   'use another member, or save what this one has with `kvorum snapshot save --consistency s` ' +
@@ -234,7 +239,7 @@ class Download {
   }
 
   #handleError(id: number, error: KvorumError): void {
-    if (id !== READ_ID || requiresLogin(error.code)) return this.fail(error);
+    if (id !== READ_ID || !NOT_CURRENT.has(error.code)) return this.fail(error);
     const { clock } = this.#options;
     if (clock.nowMs() < this.#readDueMs) {
       this.#readTimer = clock.after(READ_RETRY_MS, () => this.#read());
