@@ -77,7 +77,10 @@ const LEADER_WAIT_MS = FOUNDING_WAIT_MS;
 /** What a Standing needs from its member. */
 export type StandingOptions = {
   readonly raft: core.Raft;
-  readonly store: Pick<Store, 'applied' | 'isHalted' | 'revision' | 'auth' | 'quotas' | 'v2'>;
+  readonly store: Pick<
+    Store,
+    'applied' | 'isHalted' | 'isSkipPending' | 'revision' | 'auth' | 'quotas' | 'v2'
+  >;
   readonly transport: Pick<Transport, 'peers'>;
   readonly directory: IncarnationStorage;
   readonly clock: Pick<Clock, 'nowMs'>;
@@ -186,7 +189,9 @@ export class Standing {
   get isBehind(): boolean {
     const awaitsIndex = this.#awaitedIndex > 0 || this.#replayEndIndex > 0;
     const awaitsLeader = this.#awaitsAdmission || this.#readIndexDueMs !== undefined;
-    return this.#conflict === undefined && (awaitsLeader || awaitsIndex);
+    // A restored store skips its revision ahead at the first leader's first entry.
+    const awaitsSkip = this.#options.store.isSkipPending();
+    return this.#conflict === undefined && (awaitsLeader || awaitsIndex || awaitsSkip);
   }
 
   /** Whether the member needs a read index to learn how far it must catch up. */
