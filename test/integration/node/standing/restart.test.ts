@@ -1,9 +1,12 @@
 /** What a restarted member serves before it has caught up. */
 
-import { cpSync, renameSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, renameSync, rmSync } from 'node:fs';
 import { basename } from 'node:path';
 import t, { type Test } from 'tap';
+import { GrpcCode } from '../../../../include/gateway.ts';
 import { ErrorCode } from '../../../../include/rpc.ts';
+import { ExitCode } from '../../../../src/commands/line/errors.ts';
+import { runCommand } from '../../../support/commands/fake-terminal.ts';
 import { GrpcClient } from '../../../support/conformance/grpc-client.ts';
 import { gatewayFor } from '../../../support/gateway/test-gateway.ts';
 import { GrowingCluster } from '../../../support/node/growing-cluster.ts';
@@ -62,13 +65,28 @@ t.test('a cleanly stopped member serves local reads without a quorum, but no bac
   const cluster = await startPair(t);
   await cluster.stopNode(0);
   await cluster.stopNode(1);
-  await cluster.startNode(0);
+  const { member } = await cluster.startNode(0);
   const client = cluster.client([0], { requestTimeoutMs: 60_000 });
   t.equal(`${(await client.get('key', LOCAL))?.value}`, 'new');
-  await t.rejects(
-    client.snapshot(() => t.fail('nothing is saved')),
-    { code: ErrorCode.NoLeader, message: /snapshot save --consistency s/ },
-  );
+
+  const [endpoint] = client.endpoints;
+  const { ports } = await gatewayFor(t, endpoint, member.options.clusterId, { secret: 'gateway' });
+  const file = `${cluster.directoryOf(0)}.snapshot`;
+  const save = ['snapshot', 'save', file, '--endpoints', endpoint, '--command-timeout=60s'];
+  const remedy = /snapshot save --consistency s/;
+  const [command, call] = await Promise.all([
+    runCommand(save),
+    fetch(`http://127.0.0.1:${ports[0]}/v3/maintenance/snapshot`, { method: 'POST', body: '{}' }),
+    t.rejects(
+      client.snapshot(() => t.fail('nothing is saved')),
+      { code: ErrorCode.NoLeader, message: remedy },
+    ),
+  ]);
+  t.match(command, { exitCode: ExitCode.Interrupted, err: remedy });
+  t.notOk(existsSync(file));
+  t.match((await call.json()).error, { code: GrpcCode.FailedPrecondition, message: remedy });
+  t.equal((await runCommand([...save, '--consistency=s'])).exitCode, 0);
+  t.ok(existsSync(file));
 });
 
 t.test('a member that needs a snapshot is behind until it has installed it', async (t) => {
