@@ -56,7 +56,8 @@ export type WaitOptions = {
 
 /**
  * A distributed mutex, granted in request order. It is compatible with `kvorum lock` and etcd's
- * locks of the same name: the holder is the owner of the oldest key under `name/`.
+ * locks of the same name: the holder is the owner of the oldest key `name/ID` that has a lease.
+ * Nested names, such as `db` and `db/backup`, are independent locks or elections.
  */
 export type Lock = {
   /**

@@ -1,9 +1,9 @@
 /**
  * The FIFO wait queue behind locks and elections. It follows etcd's key layout and rules.
  *
- * A contender's key is `name/lease in hex`. The key under `name/` with the lowest create revision
- * is the holder. Each contender watches only its predecessor, so a release wakes one contender
- * instead of all.
+ * A contender's key is `name/lease in hex`. The contender with the lowest create revision is the
+ * holder. Each contender watches only its predecessor, so a release wakes one contender instead of
+ * all. Unlike in etcd, the other keys under `name/` do not count (own-keys.ts).
  */
 
 import type { Bytes, CallOptions, Client, Operation } from '../../../include/client.ts';
@@ -12,6 +12,7 @@ import type { HoldOptions } from '../../../include/recipes.ts';
 import { unlessAborted } from '../../base/abort.ts';
 import { persist } from '../operations/retry.ts';
 import { acquire, type Holding, type HoldingOptions, notHeld } from './holding.ts';
+import { despiteCompaction, findContender, isContender, type ReadRange } from './own-keys.ts';
 import { childKey, copyBytes } from './recipe-key.ts';
 import { rangeResultAt } from './txn-results.ts';
 import { awaitDeletion } from './watch-events.ts';
@@ -36,7 +37,9 @@ type QueueEntry = {
   readonly token: number;
   /** The revision of the response to the enqueue transaction. */
   readonly revision: number;
+  /** Both are false if the oldest key under the prefix is not a contender's. */
   readonly isFirst: boolean;
+  readonly isBehindContender: boolean;
   /** False if another contender with the same lease created the key. */
   readonly isNew: boolean;
 };
@@ -65,6 +68,10 @@ export async function tryContend(
   return await acquire(client, holdingOptions(name, options, signal), async (holding) => {
     const entry = await enter(holding, name, Buffer.alloc(0));
     if (entry.isFirst) return contenderOf(entry, entry.revision);
+    if (!entry.isBehindContender) {
+      const { before, revision } = await readPredecessor(entry);
+      if (before === undefined) return contenderOf(entry, revision);
+    }
     // A key that existed before belongs to a waiter with the same lease.
     if (entry.isNew) await unlessAborted(signal, holding.release());
     else holding.abandon();
@@ -78,14 +85,17 @@ export async function readHolder(
   name: Bytes,
   call: CallOptions = {},
 ): Promise<{ readonly pair: KeyValue | undefined; readonly revision: number }> {
-  const { kvs, revision } = await client.range(childKey(name, ''), {
-    ...call,
-    prefix: true,
-    sortTarget: SortTarget.Create,
-    sortOrder: SortOrder.Ascend,
-    limit: 1,
+  const prefix = childKey(name, '');
+  const read: ReadRange = (key, options) => client.range(key, { ...call, ...options });
+  return await despiteCompaction(async () => {
+    const oldest = await read(prefix, {
+      prefix: true,
+      sortTarget: SortTarget.Create,
+      sortOrder: SortOrder.Ascend,
+      limit: 1,
+    });
+    return { pair: await findContender(read, prefix, oldest), revision: oldest.revision };
   });
-  return { pair: kvs[0], revision };
 }
 
 function holdingOptions(
@@ -121,12 +131,28 @@ async function enter(holding: Holding, name: Bytes, value: Buffer): Promise<Queu
   if (isNew) holding.own();
   holding.watchKey(token, revision);
   if (known !== undefined && !known.value.equals(value)) await holding.replace(value);
-  const isFirst = rangeResultAt(reply, 1).kvs[0]?.createRevision === token;
-  return { holding, prefix, token, revision, isFirst, isNew };
+  const oldest = rangeResultAt(reply, 1).kvs[0];
+  const isFirst = oldest?.createRevision === token;
+  const isBehindContender = !isFirst && oldest !== undefined && isContender(prefix, oldest);
+  return { holding, prefix, token, revision, isFirst, isBehindContender, isNew };
 }
 
 /** Waits until the contender has no predecessor. Returns a revision at which that was true. */
-async function awaitPredecessors({ holding, prefix, token }: QueueEntry): Promise<number> {
+async function awaitPredecessors(entry: QueueEntry): Promise<number> {
+  const { client, ended: signal } = entry.holding;
+  for (;;) {
+    const { before, revision } = await persist(client, signal, () => readPredecessor(entry));
+    if (before === undefined) return revision;
+    await awaitDeletion(client, before, revision, signal);
+  }
+}
+
+/** Returns the contender just before this one, if any. @throws KvorumError NotHeld */
+function readPredecessor({
+  holding,
+  prefix,
+  token,
+}: QueueEntry): Promise<{ readonly before: KeyValue | undefined; readonly revision: number }> {
   const { client, key, ended: signal } = holding;
   const predecessor: Operation = {
     get: prefix,
@@ -138,14 +164,15 @@ async function awaitPredecessors({ holding, prefix, token }: QueueEntry): Promis
     keysOnly: true,
   };
   const then = [{ get: key, keysOnly: true }, predecessor];
-  for (;;) {
-    const reply = await persist(client, signal, () => client.txn({ then }, { signal }));
+  const read: ReadRange = (from, options) => client.range(from, { ...options, signal });
+  return despiteCompaction(async () => {
+    const reply = await client.txn({ then }, { signal });
     if (rangeResultAt(reply, 0).kvs[0]?.createRevision !== token)
       throw notHeld('its key was deleted');
-    const before = rangeResultAt(reply, 1).kvs[0];
-    if (before === undefined) return reply.revision;
-    await awaitDeletion(client, before, reply.revision, signal);
-  }
+    const { revision } = reply;
+    const youngest = { kvs: rangeResultAt(reply, 1).kvs, revision };
+    return { before: await findContender(read, prefix, youngest, token), revision };
+  });
 }
 
 function contenderOf({ holding, token }: QueueEntry, revision: number): Contender {

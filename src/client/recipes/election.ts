@@ -9,6 +9,7 @@ import { runtimeOf } from '../operations/runtime.ts';
 import { checkOptions } from '../requests/argument-checks.ts';
 import { HOLD_FIELDS, WAIT_FIELDS } from '../requests/option-fields.ts';
 import { contend, readHolder } from './contender.ts';
+import { isContender } from './own-keys.ts';
 import { childKey, copyBytes } from './recipe-key.ts';
 import { freshReads, watchEvents } from './watch-events.ts';
 
@@ -21,7 +22,10 @@ export function createElection(client: Client, name: Bytes, options: HoldOptions
       return campaign(client, name, value, options, waiting.signal);
     },
     leader: async () => (await readHolder(client, name)).pair,
-    observe: ({ signal } = {}) => observe(client, name, signal),
+    observe: (waiting = {}) => {
+      checkOptions('observe', waiting, WAIT_FIELDS);
+      return observe(client, name, waiting.signal);
+    },
   };
 }
 
@@ -88,5 +92,7 @@ async function awaitCandidate(
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const puts = { prefix: true, startRevision, noDelete: true };
-  for await (const _events of watchEvents(client, prefix, puts, signal)) return;
+  for await (const events of watchEvents(client, prefix, puts, signal)) {
+    if (events.some(({ kv }) => isContender(prefix, kv))) return;
+  }
 }

@@ -5,7 +5,7 @@
  * queue order, so the cost of taking the first item does not depend on the queue's length. The
  * revision was current when the add began, so items added before then have a smaller one. The
  * random part distinguishes concurrent adds. On a collision the transaction fails and the add
- * retries with a new random part.
+ * retries with a new random part. Other keys under `name/`, such as a nested queue's, are no items.
  */
 
 import type { Bytes, CallOptions, Client, Transaction } from '../../../include/client.ts';
@@ -18,6 +18,9 @@ import { createRandom, generateSeed, type Random } from '../../base/random.ts';
 import { retry } from '../../base/retry.ts';
 import { reversibly } from '../operations/clean-up.ts';
 import { backOff } from '../operations/retry.ts';
+import { checkOptions } from '../requests/argument-checks.ts';
+import { WAIT_FIELDS } from '../requests/option-fields.ts';
+import { type ReadRange, shallowPages } from './own-keys.ts';
 import { childKey, copyBytes } from './recipe-key.ts';
 import { awaitEvent, freshReads } from './watch-events.ts';
 
@@ -27,6 +30,9 @@ import { awaitEvent, freshReads } from './watch-events.ts';
 const PRIORITY_DIGITS = 4;
 const REVISION_DIGITS = 14;
 const RANDOM_DIGITS = 8;
+
+/** The part of an item's key after the prefix. */
+const ITEM_ID = /^[0-9a-f]{4}\/[0-9a-f]{14}-[0-9a-f]{8}$/;
 
 /**
  * Number of items at the front that one nested transaction tries to take. Up to this many
@@ -44,16 +50,20 @@ export function createQueue(
   name: Bytes,
   random: Random = createRandom(generateSeed()),
 ): Queue {
+  // A queue has no options, so those that a program passes arrive as `random`.
+  if (typeof random.below !== 'function') checkOptions('createQueue', random, {});
   const prefix = childKey(name, '');
   return {
     add: async (value, priority = 0) => {
       await enqueue(client, prefix, random, copyBytes(value), priority, {});
     },
-    take: async ({ signal } = {}) => {
+    take: async (options = {}) => {
+      checkOptions('take', options, WAIT_FIELDS);
+      const { signal } = options;
       // A timeout would lose an item that the transaction has removed.
       const call = { signal, timeoutMs: Number.POSITIVE_INFINITY };
       for await (const front of freshReads(client, signal, () =>
-        readFront(client, prefix, signal),
+        readFront(client, prefix, { signal }),
       )) {
         const item = await takeFirst(client, prefix, front.kvs, call);
         if (item !== undefined) return item;
@@ -64,7 +74,7 @@ export function createQueue(
     },
     tryTake: async () => {
       for (;;) {
-        const { kvs } = await readFront(client, prefix, undefined);
+        const { kvs } = await readFront(client, prefix, {});
         const item = await takeFirst(client, prefix, kvs, {});
         if (item !== undefined || kvs.length === 0) return item;
       }
@@ -96,13 +106,23 @@ export async function enqueue(
   }
 }
 
-function readFront(
+/** Returns up to `limit` of the first items without their values, and the first read's revision. */
+export async function readFront(
   client: Client,
   prefix: Buffer,
-  signal: AbortSignal | undefined,
-): Promise<RangeReply> {
-  const front = { prefix: true, limit: TRIED_MAX, keysOnly: true, uncounted: true };
-  return client.range(prefix, { ...front, signal });
+  call: CallOptions,
+  limit: number = TRIED_MAX,
+): Promise<Pick<RangeReply, 'kvs' | 'revision'>> {
+  const read: ReadRange = (key, options) => client.range(key, { ...call, ...options });
+  const kvs: KeyValue[] = [];
+  let revision = 0;
+  for await (const page of shallowPages(read, prefix, 1, { limit })) {
+    revision ||= page.revision;
+    for (const kv of page.kvs)
+      if (ITEM_ID.test(kv.key.toString('latin1', prefix.length))) kvs.push(kv);
+    if (kvs.length >= limit) break;
+  }
+  return { kvs: kvs.slice(0, limit), revision };
 }
 
 /** Takes the first of these items that is left. If `signal` aborts, the item is put back. */

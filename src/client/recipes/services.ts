@@ -18,8 +18,8 @@ import { hasCode } from '../../base/errors.ts';
 import { parseJsonObject } from '../../base/objects.ts';
 import { pause } from '../operations/retry.ts';
 import { runtimeOf } from '../operations/runtime.ts';
-import { checkOptions } from '../requests/argument-checks.ts';
-import { HOLD_FIELDS } from '../requests/option-fields.ts';
+import { checkOptions, TYPES } from '../requests/argument-checks.ts';
+import { HOLD_FIELDS, WAIT_FIELDS } from '../requests/option-fields.ts';
 import { acquire, type Holding } from './holding.ts';
 import { childKey } from './recipe-key.ts';
 import { awaitEvent, freshReads, readKey, watchEvents } from './watch-events.ts';
@@ -33,6 +33,11 @@ const OP_ADD = 0;
  */
 const REPLACED_DELAY_MS = 1_000;
 
+const ENDPOINT_FIELDS = {
+  address: TYPES.string,
+  metadata: { expected: 'any value', accepts: (): boolean => true },
+};
+
 /**
  * Registers an instance, which is discoverable until it is deregistered or its lease ends. Replaces
  * an existing instance with the same address, as left behind by a restarted service.
@@ -40,10 +45,12 @@ const REPLACED_DELAY_MS = 1_000;
 export async function registerService(
   client: Client,
   name: string,
-  { address, metadata }: ServiceEndpoint,
+  endpoint: ServiceEndpoint,
   options: HoldOptions = {},
 ): Promise<Registration> {
   checkOptions('registerService', options, HOLD_FIELDS);
+  checkOptions('registerService', endpoint, ENDPOINT_FIELDS);
+  const { address, metadata } = endpoint;
   const key = childKey(name, address);
   return await acquire(client, { hold: options, keyOf: () => key }, async (holding) => {
     const { lease, lost, ended: signal } = holding;
@@ -97,8 +104,10 @@ export async function resolveService(client: Client, name: string): Promise<Serv
 export async function* watchService(
   client: Client,
   name: string,
-  { signal }: WaitOptions = {},
+  options: WaitOptions = {},
 ): AsyncGenerator<ServiceEndpoints, void> {
+  checkOptions('watchService', options, WAIT_FIELDS);
+  const { signal } = options;
   const prefix = childKey(name, '');
   const read = () => readEndpoints(client, prefix, signal);
   let endpoints: ServiceEndpoints | undefined;
@@ -109,8 +118,11 @@ export async function* watchService(
     if (history.aborted) continue;
     const changes = { prefix: true, startRevision: revision + 1 };
     for await (const events of watchEvents(client, prefix, changes, signal)) {
-      endpoints = withEvents(endpoints, prefix, events);
-      yield endpoints;
+      const before: ServiceEndpoints = endpoints;
+      const after = withEvents(before, prefix, events);
+      const addresses = events.map(({ kv }) => addressOf(kv.key, prefix));
+      endpoints = after;
+      if (addresses.some((address) => before.has(address) || after.has(address))) yield after;
     }
   }
 }
@@ -123,15 +135,20 @@ export async function countServices(client: Client, prefix: string): Promise<Map
   const counts = new Map<string, number>();
   for await (const { kvs } of client.pages(prefix, { prefix: true })) {
     for (const { key, value } of kvs) {
-      const rest = key.toString().slice(prefix.length);
-      const parsed = fieldOf(value, 'Addr');
-      // The address itself may contain slashes.
-      const endsWithAddress = typeof parsed === 'string' && rest.endsWith(`/${parsed}`);
-      const name = rest.slice(0, endsWithAddress ? -parsed.length - 1 : rest.lastIndexOf('/'));
+      const name = serviceOf(key.toString().slice(prefix.length), value);
       if (name !== '') counts.set(name, (counts.get(name) ?? 0) + 1);
     }
   }
   return counts;
+}
+
+/** Returns the part of a key, or of its end, that precedes the instance's address. */
+function serviceOf(key: string, value: Buffer): string {
+  const address = fieldOf(value, 'Addr');
+  // The address itself may contain slashes.
+  const endsWithAddress = typeof address === 'string' && `/${key}`.endsWith(`/${address}`);
+  const end = endsWithAddress ? key.length - address.length - 1 : key.lastIndexOf('/');
+  return key.slice(0, Math.max(0, end));
 }
 
 async function readEndpoints(
@@ -167,7 +184,9 @@ function addEndpoint(
   { key, value }: KeyValue,
 ): void {
   const address = addressOf(key, prefix);
-  endpoints.set(address, { address, metadata: fieldOf(value, 'Metadata') });
+  // An instance of `web/admin` is not one of `web`.
+  if (serviceOf(address, value) !== '') endpoints.delete(address);
+  else endpoints.set(address, { address, metadata: fieldOf(value, 'Metadata') });
 }
 
 function addressOf(key: Buffer, prefix: Buffer): string {

@@ -36,7 +36,7 @@ import { type Delivery, deliver } from './job.ts';
 import { type Claim, tryClaim, undoClaim } from './job-claim.ts';
 import { jobKeys } from './job-keys.ts';
 import { work } from './job-worker.ts';
-import { enqueue } from './queue.ts';
+import { enqueue, readFront } from './queue.ts';
 import { rangeResultAt } from './txn-results.ts';
 import { watchEvents } from './watch-events.ts';
 
@@ -123,7 +123,7 @@ async function findAvailable<T>(
   const history = runtimeOf(client).restoredSignal();
   const busy = new Set(prefixes.flatMap((each, at) => idsOf(rangeResultAt(reply, at).kvs, each)));
   const limit = busy.size + CANDIDATES_MAX;
-  const { kvs } = await client.range(all.job, { ...call, ...keys, limit });
+  const { kvs } = await readFront(client, Buffer.from(all.job), call, limit);
   history.throwIfAborted();
   return { ids: idsOf(kvs, all.job).filter((id) => !busy.has(id)), revision: reply.revision };
 }

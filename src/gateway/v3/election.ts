@@ -4,6 +4,7 @@ import { GrpcCode } from '../../../include/gateway.ts';
 import { EventKind, NO_RANGE_END, type WatchEvent } from '../../../include/kvstore.ts';
 import { ErrorCode, type ReplyHeader } from '../../../include/rpc.ts';
 import { hasCode } from '../../base/errors.ts';
+import { isContender } from '../../client/recipes/own-keys.ts';
 import { prefixEnd } from '../../client/requests/key-requests.ts';
 import type { KeyValue } from '../../etcd/schema/mvccpb.ts';
 import {
@@ -121,7 +122,7 @@ async function observe(first: Contender, name: Buffer, call: Call<LeaderResponse
     const end = key === undefined ? prefixEnd(prefix) : NO_RANGE_END;
     const start = Buffer.from(key ?? prefix);
     for await (const events of pacedEvents(contender, start, end, revision + 1, isResumed, call)) {
-      const put = events.find((event) => event.kind === EventKind.Put);
+      const put = events.find(({ kind, kv }) => kind === EventKind.Put && isContender(prefix, kv));
       if (key === undefined && put === undefined) continue;
       if (key === undefined) break; // the first candidate: the outer loop reads it
       // A put after the deletion is a new campaign, which starts at the back of the queue.

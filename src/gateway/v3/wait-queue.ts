@@ -2,7 +2,8 @@
  * The queue behind locks and elections. Each contender has a key under a common prefix, attached to
  * its lease. The oldest key is the holder, and each other contender waits for its predecessor's
  * deletion. This matches etcd's concurrency package, so clients that use that package contend
- * correctly with clients that use the server's Lock and Election services.
+ * correctly with clients that use the server's Lock and Election services. Unlike in etcd, the keys
+ * of a nested name are no contenders.
  */
 
 import type { RangeOptions } from '../../../include/client.ts';
@@ -27,9 +28,9 @@ import {
   type TxnReply,
 } from '../../../include/rpc.ts';
 import { IterableWatch } from '../../client/operations/watcher.ts';
+import { despiteCompaction, findContender, type ReadRange } from '../../client/recipes/own-keys.ts';
 import {
   deleteRequest,
-  prefixEnd,
   putRequest,
   rangeRequest,
   watchRequest,
@@ -100,10 +101,9 @@ export async function waitUntilOldest(
 ): Promise<ReplyHeader | undefined> {
   try {
     for (let isResumed = false; !call.isEnded; isResumed = true) {
-      const reply = await readPredecessor(contender, own, call);
+      const { reply, predecessor } = await readPredecessor(contender.node, own, admitted(call));
       if (call.isEnded) break;
       if (!reply.succeeded) throw new RpcError(GrpcCode.Unknown, lostMessage);
-      const predecessor = firstPairOf(reply);
       if (predecessor === undefined) return reply;
       const watch = watchFrom(
         contender,
@@ -126,7 +126,11 @@ export async function waitUntilOldest(
  * Reads the key just before a claim, on the condition that the claim still exists. Both must be
  * read at one revision: a waiter whose key is gone also finds no predecessor.
  */
-function readPredecessor(contender: Contender, own: Claim, call: Call<never>): Promise<TxnReply> {
+function readPredecessor(
+  node: NodeClient,
+  own: Claim,
+  caller: Caller,
+): Promise<{ readonly reply: TxnReply; readonly predecessor: KeyValue | undefined }> {
   const { prefix, key, createRevision } = own;
   const request = firstByCreation(prefix, {
     sortOrder: SortOrder.Descend,
@@ -135,45 +139,66 @@ function readPredecessor(contender: Contender, own: Claim, call: Call<never>): P
   });
   const success = [{ kind: OpKind.Range, request }];
   const body = { compares: [createdAt(key, createRevision)], success, failure: [] };
-  return contender.node.request({ type: FrameType.Txn, body }, admitted(call));
+  return despiteCompaction(async () => {
+    const reply = await node.request({ type: FrameType.Txn, body }, caller);
+    const found = firstPairOf(reply);
+    const youngest = { kvs: found === undefined ? [] : [found], revision: reply.revision };
+    const predecessor = await findContender(
+      readerOf(node, caller),
+      prefix,
+      youngest,
+      createRevision,
+    );
+    return { reply, predecessor };
+  });
+}
+
+function readerOf(node: NodeClient, caller: Caller): ReadRange {
+  return (key, options) =>
+    node.request({ type: FrameType.Range, body: rangeRequest(key, options) }, caller);
 }
 
 /** Returns the caller for a further read of a call that its rate limits have already admitted. */
-export function admitted({ principal, origin, pendingRequests }: Call<never>): Caller {
-  return { principal, origin, pendingRequests };
+export function admitted({ principal, origin, pendingRequests }: Caller): Caller {
+  return { principal, origin, ...(pendingRequests && { pendingRequests }) };
 }
 
 /**
  * Deletes a claim's key. A key that an earlier call created stays if it is the oldest: that call
  * may have told its client that it holds the lock.
  */
-function withdraw({ node, principal, origin }: Contender, own: Claim): Promise<unknown> {
+async function withdraw({ node, principal, origin }: Contender, own: Claim): Promise<unknown> {
   // Without the client's connection, no block or rate limit can leave the key in others' way.
   const contender = { node, principal, origin };
-  const { prefix, key, createRevision, earlierValue } = own;
+  const { key, createRevision, earlierValue } = own;
   if (earlierValue === undefined)
     return ifCreatedAt(contender, key, createRevision, [deleteOp(key)]);
-  const isOldest: Compare = {
-    ...createdAt(prefix, createRevision - 1),
-    rangeEnd: prefixEnd(prefix),
-    result: CompareResult.Greater,
-  };
-  const request = { compares: [isOldest], success: [], failure: [deleteOp(key)] };
-  return ifCreatedAt(contender, key, createRevision, [{ kind: OpKind.Txn, request }]);
+  for (;;) {
+    const { predecessor } = await readPredecessor(node, own, contender);
+    if (predecessor === undefined) return undefined;
+    const compares = [own, predecessor].map((each) => createdAt(each.key, each.createRevision));
+    const body = { compares, success: [deleteOp(key)], failure: [] };
+    const reply = await node.request({ type: FrameType.Txn, body }, contender);
+    if (reply.succeeded) return reply;
+  }
 }
 
 function firstPairOf({ results: [first] }: TxnReply): KeyValue | undefined {
   return first?.kind === OpKind.Range ? first.result.kvs[0] : undefined;
 }
 
-/** Reads the oldest key-value pair under a prefix. */
+/** Reads the oldest contender under a prefix. */
 export async function readOldest(
   { node }: Contender,
   prefix: Buffer,
   caller: Caller,
 ): Promise<RangeReply> {
   const body = firstByCreation(prefix, { sortOrder: SortOrder.Ascend });
-  return node.request({ type: FrameType.Range, body }, caller);
+  return despiteCompaction(async () => {
+    const reply = await node.request({ type: FrameType.Range, body }, caller);
+    const oldest = await findContender(readerOf(node, admitted(caller)), prefix, reply);
+    return { ...reply, kvs: oldest === undefined ? [] : [oldest] };
+  });
 }
 
 /** Runs a transaction conditional on a key's create revision. 0 means that the key is absent. */

@@ -74,9 +74,9 @@ t.test('the lock key follows the etcd layout: name, slash, lease ID in hex', asy
   await lease.release();
 });
 
-t.test('any older key under the lock name holds the lock', async (t) => {
+t.test('another program's older key with a lease holds the lock', async (t) => {
   const client = makeClient();
-  await client.put('foreign/1234', '');
+  await client.put('foreign/1234', '', { lease: (await client.grantLease(600)).id });
   t.equal(await createLock(client, 'foreign').tryAcquire(), undefined);
   const acquired = createLock(client, 'foreign').acquire();
   await keysBelow(client, 'foreign', 2);

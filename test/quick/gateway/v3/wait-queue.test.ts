@@ -84,6 +84,7 @@ for (const { what, lost, enter } of SERVICES) {
 t.test("a holder's repeated Lock call that is cancelled does not release the lock", async (t) => {
   const lease = await grant();
   const request = { name: Buffer.from('repeated'), lease };
+  await grpc.call(LockService.Lock, { name: Buffer.from('repeated/nested'), lease });
   const { key } = await grpc.call(LockService.Lock, request);
   // The reset arrives with the request, before the gateway knows whose turn it is.
   const raw = new RawClient(port);
@@ -102,7 +103,7 @@ t.test("a holder's repeated Lock call that is cancelled does not release the loc
   );
   await raw.until(({ type }) => type === H2Frame.Ping);
   // The gateway's writes are applied in order: these follow the claim and then the withdrawal.
-  for (let count = 0; count < 3; count += 1) await grpc.call(KVService.Put, { key: request.name });
+  for (let count = 0; count < 6; count += 1) await grpc.call(KVService.Put, { key: request.name });
   t.ok(await client.get(key));
 });
 
@@ -130,6 +131,39 @@ t.test('a leader that resigns and campaigns again is not observed before its tur
   // Sent together, so that the observer's watch receives both events in one batch.
   await Promise.all([client.delete(key), client.put(key, 'again', { lease: first })]);
   t.equal(`${(await observer.next()).kv?.value}`, 'second');
+});
+
+for (const { what, enter } of SERVICES) {
+  t.test(`${what}: a nested name neither blocks nor hides a contender`, async (t) => {
+    const [nested, holder, waiter] = [await grant(), await grant(), await grant()];
+    await enter(`${what}/older`, nested);
+    await enter(what, holder);
+    await enter(`${what}/younger`, nested);
+    const waiting = t.rejects(enter(what, waiter));
+    await keysBelow(client, what, 4);
+    await client.revokeLease(waiter);
+    await client.revokeLease(holder);
+    await waiting;
+  });
+}
+
+t.test('Leader and Observe ignore the leader of a nested election', async (t) => {
+  const name = Buffer.from('db');
+  const campaign = async (election: string) =>
+    grpc.call(ElectionService.Campaign, {
+      name: Buffer.from(election),
+      value: Buffer.from(election),
+      lease: await grant(),
+    });
+  await campaign('db/backup');
+  await t.rejects(grpc.call(ElectionService.Leader, { name }), /election: no leader/);
+  const scene = new Scene(servers, 'db', ElectionService.Observe, undefined);
+  t.teardown(() => scene.close());
+  const observer = scene.open();
+  observer.send({ name });
+  await campaign('db');
+  t.equal(`${(await observer.next()).kv?.value}`, 'db');
+  t.equal(`${(await grpc.call(ElectionService.Leader, { name })).kv?.value}`, 'db');
 });
 
 t.test('Proclaim without a lease does not make the leader permanent', async (t) => {
