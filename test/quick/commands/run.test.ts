@@ -92,7 +92,7 @@ t.test('get prints keys and values, or one of them', async (t) => {
 });
 
 t.test('del, compaction and move-leader send their request and print the result', async (t) => {
-  t.equal((await asked(['del', 'a', 'c'])).out, '1\n');
+  t.equal((await asked(['del', 'a', 'c', '--range'])).out, '1\n');
   t.match(node.requests.at(-1), { body: { rangeEnd: Buffer.from('c'), prevKv: false } });
   t.equal((await asked(['del', 'a', '--range', 'c', '--prev-kv'])).out, '1\n');
   t.match(node.requests.at(-1), { body: { prevKv: true } });

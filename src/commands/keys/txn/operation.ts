@@ -19,11 +19,13 @@ import type { ScriptError } from './compare.ts';
 /**
  * Parses one operation line.
  *
+ * @param onUnconfirmed called with etcdctl's warning for the deletion of a range without --range
  * @throws CommandError for arguments that the standalone command would also reject
  */
 export function readOperation(
   line: string,
   isEtcdctl: boolean,
+  onUnconfirmed: (warning: string) => void = () => {},
 ): { readonly operation: Operation } | ScriptError {
   const invalid = (expected: string): ScriptError => ({
     text: `invalid txn request: ${line}`,
@@ -39,7 +41,7 @@ export function readOperation(
     };
   }
   try {
-    const operation = operationOf(command, tokens.words, isEtcdctl);
+    const operation = operationOf(command, tokens.words, isEtcdctl, onUnconfirmed);
     return operation === undefined ? invalid('get, put or del') : { operation };
   } catch (error) {
     if (!(error instanceof FlagError)) throw error;
@@ -51,6 +53,7 @@ function operationOf(
   command: string,
   words: readonly string[],
   isEtcdctl: boolean,
+  onUnconfirmed: (warning: string) => void,
 ): Operation | undefined {
   switch (command) {
     case 'get': {
@@ -65,7 +68,8 @@ function operationOf(
     }
     case 'del': {
       const argv = readFlags(words, DEL_FLAGS, isEtcdctl);
-      const { key, options } = readDeletion(commandArguments(argv), argv);
+      const { key, options, warning } = readDeletion(commandArguments(argv), argv, isEtcdctl);
+      if (warning !== undefined) onUnconfirmed(warning);
       return { delete: key, ...options };
     }
     default:
