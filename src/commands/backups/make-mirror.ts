@@ -17,6 +17,7 @@ import { integerFlag, TAKES } from '../line/flag-values.ts';
 import { untilInterrupted } from '../line/interrupts.ts';
 import { type Flags, readLogin, type Settings } from '../line/settings.ts';
 import { readTls } from '../line/tls-flags.ts';
+import type { ExtraKeys } from './transfer/extra-keys.ts';
 import { Mirror } from './transfer/mirror.ts';
 
 const MAKE_MIRROR_FLAGS = {
@@ -42,6 +43,14 @@ const MAKE_MIRROR_FLAGS = {
     describe: 'destination user as name[:password]; prompts for the password if omitted',
   },
   'dest-password': { ...TAKES.text, describe: 'password for --dest-user' },
+  'delete-extra': {
+    type: 'boolean',
+    describe: 'delete the keys under the destination prefix that the source lacks',
+  },
+  'keep-extra': {
+    type: 'boolean',
+    describe: 'keep the keys under the destination prefix that the source lacks',
+  },
   rev: {
     ...TAKES.integer,
     describe: 'skip the initial copy and replicate changes from this revision on',
@@ -66,9 +75,11 @@ const REPORT_MS = 30_000;
 
 const DETAILS = `\
 Copies keys to the destination endpoints, then replicates their changes until Ctrl-C. Leases \
-are not copied, and other keys in the destination are kept. Prints the number of keys mirrored \
-so far every 30 seconds. Stops if either cluster is restored or forced, or if the source \
-compacts a change that the destination still needs.`;
+are not copied. Prints the number of keys mirrored so far every 30 seconds.
+
+It does not start if the destination prefix has keys that the source lacks, such as those deleted \
+while no mirror ran, unless --delete-extra or --keep-extra is set. It stops if either cluster is \
+restored or forced, or if the source compacts revisions that the mirror has not seen.`;
 
 type Argv = ArgumentsCamelCase<InferredOptionTypes<typeof MAKE_MIRROR_FLAGS>>;
 
@@ -85,6 +96,7 @@ export const command: Command = defineCommand({
     const destinationPrefix = readDestinationPrefix(argv, prefix);
     const startRevision = argv.rev === undefined ? 0 : integerFlag('rev')(argv.rev);
     const operationsMax = readOperationsMax(argv);
+    const extraKeys = readExtraKeys(argv, startRevision, context);
     const { client, settings } = await openInvocation(context, argv, undefined, 'history');
     const destinationSettings = await completeLogin(context, {
       ...settings,
@@ -102,6 +114,7 @@ export const command: Command = defineCommand({
       prefix,
       destinationPrefix,
       startRevision,
+      extraKeys,
       operationsMax,
       onWarning: (text) => context.terminal.writeError(`${text}\n`),
     });
@@ -139,6 +152,15 @@ function readDestinationPrefix(argv: Argv, prefix: Buffer): Buffer {
   }
   if (isNone) return Buffer.alloc(0);
   return given === undefined ? prefix : textToBytes(given);
+}
+
+function readExtraKeys(argv: Argv, startRevision: number, context: CommandContext): ExtraKeys {
+  const keeps = argv['keep-extra'];
+  if (argv['delete-extra'] !== true) return (keeps ?? context.isEtcdctl) ? 'keep' : 'stop';
+  if (keeps === true) rejectArguments('give --delete-extra or --keep-extra, not both');
+  if (startRevision > 0)
+    rejectArguments('--delete-extra needs the initial copy, which --rev skips');
+  return 'delete';
 }
 
 function readOperationsMax(argv: Argv): number {

@@ -126,7 +126,7 @@ t.test('make-mirror presents the --dest-cert certificate to its destination', as
   const source = await startOneNode(t);
   await source.client.put('mirrored', '1');
   const flags = alice.map((word) => word.replace(/^--/, '--dest-'));
-  const mirror = source.start(['make-mirror', endpoints.join(), ...flags]);
+  const mirror = source.start(['make-mirror', endpoints.join(), '--keep-extra', ...flags]);
   const [trustedCaFile, certFile, keyFile] = alice.filter((word) => !word.startsWith('--'));
   const client = connect({ endpoints, tls: { trustedCaFile, certFile, keyFile } });
   await until(async () => (await client.get('mirrored')) !== undefined);

@@ -24,6 +24,7 @@ t.test('make-mirror ends when it is interrupted during its first copy', async (t
     prefix: Buffer.from('source/'),
     destinationPrefix: Buffer.from('copy/'),
     startRevision: 0,
+    extraKeys: 'stop',
     operationsMax: 128,
     onWarning: (text) => t.fail(text),
   });

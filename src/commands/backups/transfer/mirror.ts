@@ -6,21 +6,23 @@
  * revision. Every write sets a key's final state, so one with an unknown outcome is simply retried.
  *
  * A watch, opened before the copy, delivers the changes. The mirror stops if a compaction has
- * removed a change that the destination lacks, or if either cluster's history ends.
+ * removed revisions that the watch has not seen, or if either cluster's history ends. Before the
+ * copy, it looks for keys that only the destination has, since no change would ever remove them.
  */
 
-import type { Client, OperatorClient } from '../../../../include/client.ts';
+import { setTimeout as pause } from 'node:timers/promises';
+import type { Client, OperatorClient, PageOptions, Watcher } from '../../../../include/client.ts';
 import { ErrorCode } from '../../../../include/errors.ts';
 import { EventKind, type KeyValue, type WatchEvent } from '../../../../include/kvstore.ts';
 import { hasCode, messageOf } from '../../../base/errors.ts';
 import { groupByRevision } from '../../../base/group-events.ts';
-import { keyAfter } from '../../../base/key-prefix.ts';
+import { hasPrefix, keyAfter } from '../../../base/key-prefix.ts';
 import { rangeRequest } from '../../../client/requests/key-requests.ts';
-import { CommandError, ExitCode } from '../../line/errors.ts';
+import { CommandError, ExitCode, rejectArguments } from '../../line/errors.ts';
 import { inOneHistory } from '../../line/one-history.ts';
 import { retryTransient } from '../../line/retry.ts';
-import { checkEndState, freeingSpace, shrinking } from './fit-quotas.ts';
-import { followPrefix } from './follow-prefix.ts';
+import { type ExtraKeys, extraKeysError, findExtraKeys } from './extra-keys.ts';
+import { checkEndState, freeingSpace, type PlannedWrite, shrinking } from './fit-quotas.ts';
 import { patientPages } from './patient-pages.ts';
 import {
   type BatchLimits,
@@ -41,6 +43,8 @@ export type MirrorOptions = {
   readonly destinationPrefix: Buffer;
   /** First revision to replicate, without an initial copy. 0 copies first, then replicates. */
   readonly startRevision: number;
+  /** What the initial copy does about keys that only the destination has. */
+  readonly extraKeys: ExtraKeys;
   /** Maximum number of writes per transaction. */
   readonly operationsMax: number;
   /** Called once when a transient failure starts, and once when it ends. */
@@ -51,8 +55,11 @@ export type MirrorOptions = {
 const DIVERGED = [ErrorCode.Compacted, ErrorCode.ClusterRestored, ErrorCode.ClusterMismatch];
 
 const REMEDY =
-  'The destination may differ from the source. To make them equal, delete the mirrored keys ' +
-  'from the destination, and run make-mirror again without --rev.';
+  'The destination may differ from the source. Run make-mirror again without --rev, and with ' +
+  '--delete-extra to delete the keys that the source lacks, or --keep-extra to keep them.';
+
+/** Milliseconds between two requests for the watch's progress. */
+const PROGRESS_MS = 250;
 
 type Pair = Pick<KeyValue, 'key' | 'value'>;
 
@@ -64,10 +71,8 @@ export class Mirror {
   /** The destination's limits, as far as its rejections have shown them. */
   readonly #limits: BatchLimits;
   #batch: WriteBatch;
-  /** The revision that the copy reads; 0 for the latest, once that one has been compacted. */
+  /** The revision that the copy reads, until it is compacted. */
   #readRevision = 0;
-  /** The highest mod revision that the copy has read. */
-  #copiedRevision = 0;
 
   constructor(options: MirrorOptions) {
     this.#options = options;
@@ -87,68 +92,94 @@ export class Mirror {
   }
 
   async #copyAndFollow(signal: AbortSignal): Promise<void> {
-    const { source, prefix, startRevision: given, onWarning } = this.#options;
+    const { source, prefix, startRevision: given } = this.#options;
     // This also reports an unavailable source, for which the watch would wait in silence.
     const { revision } = await this.#retry('source', signal, () =>
       source.range(prefix, { prefix: true, limit: 1, keysOnly: true, uncounted: true }),
     );
     this.#readRevision = revision;
     const startRevision = given > 0 ? given : revision + 1;
-    const retrying = { serverName: 'the source', signal, onWarning };
-    const copy = async (): Promise<number> => {
+    const watcher = source.watch(prefix, { prefix: true, startRevision, signal });
+    const closed = new AbortController();
+    void trackProgress(watcher, closed.signal);
+    try {
+      await watcher.created.finally(() => signal.throwIfAborted());
       if (given <= 0) await this.#copyAll(signal);
-      return this.#copiedRevision;
-    };
-    await this.#follow(followPrefix(source, prefix, startRevision, retrying, copy), signal);
+      await this.#follow(watcher, signal);
+    } finally {
+      closed.abort();
+      await watcher.close();
+    }
   }
 
-  /** Makes the initial copy, unless a quota would stop the mirror. */
+  /** Makes the initial copy, unless a quota or an extra key would stop the mirror. */
   async #copyAll(signal: AbortSignal): Promise<void> {
-    const { destination } = this.#options;
-    const read = () => this.#pairs(signal);
-    const copy = (pairs: () => AsyncIterable<Pair>): Promise<number> =>
-      this.#retry('source', signal, () => this.#copy(pairs(), signal));
-    await this.#retry('destination', signal, () => checkEndState(destination, read(), signal));
+    const { destination, extraKeys } = this.#options;
+    const read = () => this.#pairs(false, signal);
+    const deletions = () => this.#deletions(signal);
+    const copy = (writes: () => AsyncIterable<PlannedWrite>): Promise<number> =>
+      this.#retry('source', signal, () => this.#copy(writes(), signal));
+    const all = async function* (): AsyncGenerator<PlannedWrite> {
+      if (extraKeys === 'delete') yield* deletions();
+      yield* read();
+    };
+    if (extraKeys === 'stop') {
+      const error = await this.#retry('destination', signal, () => extraKeysError(deletions()));
+      if (error !== undefined) throw error;
+    }
+    await this.#retry('destination', signal, async () => {
+      if (extraKeys === 'delete') await this.#checkSourceIsSpared(signal);
+      await checkEndState(destination, all(), signal);
+    });
     await freeingSpace(
-      () => copy(read),
+      () => copy(all),
       () => copy(() => shrinking(destination, read(), signal)),
     );
   }
 
+  /** Rejects a mirror whose source keys would count as extra keys of its destination. */
+  async #checkSourceIsSpared(signal: AbortSignal): Promise<void> {
+    const { source, destination, prefix, destinationPrefix } = this.#options;
+    if (!hasPrefix(prefix, destinationPrefix) && !hasPrefix(destinationPrefix, prefix)) return;
+    const [from, to] = await Promise.all([
+      source.status({ signal }),
+      destination.status({ signal }),
+    ]);
+    if (from.clusterId !== to.clusterId || prefix.equals(destinationPrefix)) return;
+    rejectArguments(
+      '--delete-extra would delete keys of the source, because both sides have the same cluster ' +
+        'ID and one prefix contains the other: choose another --dest-prefix, or use --keep-extra',
+    );
+  }
+
+  /** Yields a deletion for each key that only the destination has. */
+  #deletions(signal: AbortSignal): AsyncIterable<PlannedWrite> {
+    const { destination, destinationPrefix } = this.#options;
+    const stored = readPrefix(destination, destinationPrefix, { keysOnly: true, signal });
+    return findExtraKeys(stored, this.#pairs(true, signal));
+  }
+
   /** Yields the source's pairs with the destination's keys. */
-  async *#pairs(signal: AbortSignal): AsyncGenerator<Pair> {
+  async *#pairs(keysOnly: boolean, signal: AbortSignal): AsyncGenerator<Pair> {
     const { source, prefix } = this.#options;
-    const { key: first, rangeEnd } = rangeRequest(prefix, { prefix: true });
-    for (let last: Buffer | undefined; ; ) {
-      const options = { rangeEnd, revision: this.#readRevision, signal };
-      try {
-        for await (const { kvs } of patientPages(source, last ? keyAfter(last) : first, options)) {
-          for (const { key, value, modRevision } of kvs) {
-            this.#copiedRevision = Math.max(this.#copiedRevision, modRevision);
-            yield { key: this.#keyOf(key), value };
-          }
-          last = kvs.at(-1)?.key ?? last;
-        }
-        return;
-      } catch (error) {
-        if (!hasCode(error, ErrorCode.Compacted)) throw error;
-        // A later revision will do, because the watch has every change since the first.
-        this.#readRevision = 0;
-      }
+    // A later revision will do too, because the watch has every change since the first.
+    const options = { revision: this.#readRevision, keysOnly, signal };
+    for await (const { key, value } of readPrefix(source, prefix, options)) {
+      yield { key: this.#keyOf(key), value };
     }
   }
 
-  /** Writes pairs, and returns their number. */
-  async #copy(pairs: AsyncIterable<Pair>, signal: AbortSignal): Promise<number> {
+  /** Makes writes, and returns their number. */
+  async #copy(writes: AsyncIterable<PlannedWrite>, signal: AbortSignal): Promise<number> {
     const before = this.writtenCount;
     this.#batch = new WriteBatch(this.#limits);
-    for await (const pair of pairs) await this.#add([putOf(pair)], signal);
+    for await (const write of writes) await this.#add([writeOf(write)], signal);
     await this.#send(signal);
     return this.writtenCount - before;
   }
 
-  async #follow(batches: AsyncIterable<readonly WatchEvent[]>, signal: AbortSignal): Promise<void> {
-    for await (const events of batches) {
+  async #follow(watcher: Watcher, signal: AbortSignal): Promise<void> {
+    for await (const { events } of watcher) {
       for (const revision of groupByRevision(events)) {
         await this.#add(
           revision.map((event) => this.#writeOf(event)),
@@ -193,9 +224,8 @@ export class Mirror {
   }
 
   #writeOf({ kind, kv }: WatchEvent): Write {
-    const key = this.#keyOf(kv.key);
-    if (kind === EventKind.Put) return putOf({ key, value: kv.value });
-    return { key, sizeBytes: key.length, operation: { delete: key } };
+    const value = kind === EventKind.Put ? kv.value : undefined;
+    return writeOf({ key: this.#keyOf(kv.key), value });
   }
 
   #keyOf(key: Buffer): Buffer {
@@ -204,6 +234,41 @@ export class Mirror {
   }
 }
 
-function putOf({ key, value }: Pair): Write {
+function writeOf({ key, value }: PlannedWrite): Write {
+  if (value === undefined) return { key, sizeBytes: key.length, operation: { delete: key } };
   return { key, sizeBytes: key.length + value.length, operation: { put: key, value } };
+}
+
+/** Yields the pairs under a prefix. After a compaction, it goes on at the latest revision. */
+async function* readPrefix(
+  client: Client,
+  prefix: Buffer,
+  given: PageOptions,
+): AsyncGenerator<Pair> {
+  const { key: first, rangeEnd } = rangeRequest(prefix, { prefix: true });
+  let options = { ...given, rangeEnd };
+  for (let last: Buffer | undefined; ; ) {
+    try {
+      for await (const { kvs } of patientPages(client, last ? keyAfter(last) : first, options)) {
+        yield* kvs;
+        last = kvs.at(-1)?.key ?? last;
+      }
+      return;
+    } catch (error) {
+      if (!hasCode(error, ErrorCode.Compacted)) throw error;
+      options = { ...options, revision: 0 };
+    }
+  }
+}
+
+/**
+ * Keeps moving the revision from which a watch resumes, until it is closed. On a quiet prefix, a
+ * reconnect would otherwise find the revision of its last event compacted.
+ */
+async function trackProgress(watcher: Watcher, closed: AbortSignal): Promise<void> {
+  while (!closed.aborted) {
+    // The watch's iterator reports an error that lasts.
+    await watcher.progress().catch(() => {});
+    await pause(PROGRESS_MS, undefined, { signal: closed }).catch(() => {});
+  }
 }

@@ -41,6 +41,7 @@ async function startMirror(t: Test, before = {}, wrapWatch = (watcher) => watche
     prefix: Buffer.from(from.at('').key),
     destinationPrefix: Buffer.from(to.at('').key),
     startRevision: 0,
+    extraKeys: 'stop',
     operationsMax: 1,
     onWarning: () => {},
   }).run(stop.signal);
@@ -60,14 +61,20 @@ async function startMirror(t: Test, before = {}, wrapWatch = (watcher) => watche
   return { from, partition, heal, ended, equalled };
 }
 
-t.test('it continues if only other keys changed while it was disconnected', async (t) => {
-  const { from, partition, heal, equalled } = await startMirror(t);
-  await from.delete('a');
-  await from.put('b', '2');
-  await equalled();
+t.test('it continues if it had seen the compacted changes of other keys', async (t) => {
+  let seen = 0;
+  const trackSeen = (watcher) => {
+    const progress = watcher.progress.bind(watcher);
+    const record = async () => {
+      seen = await progress();
+    };
+    return Object.assign(watcher, { progress: record });
+  };
+  const { from, partition, heal, equalled } = await startMirror(t, {}, trackSeen);
   for (const key of 'fg') {
+    const revision = await compact();
+    await until(() => seen >= revision);
     partition();
-    await compact();
     await from.put(key, '1');
     heal();
     await t.resolves(equalled());
@@ -77,6 +84,7 @@ t.test('it continues if only other keys changed while it was disconnected', asyn
 const MISSED = {
   put: (from) => from.put('a', '3'),
   deletion: (from) => from.delete('a'),
+  'short-lived key': (from) => from.put('z', '1').then(() => from.delete('z')),
   replacement: (from) => from.put('z', '1').then(() => from.delete('a')),
 };
 
@@ -87,7 +95,7 @@ for (const [name, missed] of Object.entries(MISSED)) {
     await missed(from);
     await compact();
     heal();
-    await t.rejects(ended, /has been compacted.*\n.*delete the mirrored keys/);
+    await t.rejects(ended, /has been compacted.*\n.*--delete-extra/);
   });
 }
 
@@ -112,5 +120,5 @@ t.test('it stops if it copied a key whose creation and deletion its watch missed
       ? watcher
       : Object.assign(watcher, { [Symbol.asyncIterator]: () => ({ next }) });
   const ended = startMirror(t, before, loseFirst).then((mirror) => mirror.ended);
-  await t.rejects(ended, /delete the mirrored keys/);
+  await t.rejects(ended, /--delete-extra/);
 });

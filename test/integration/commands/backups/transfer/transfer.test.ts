@@ -212,6 +212,51 @@ t.test('make-mirror does not use the token of the source at the destination', as
   t.match(await mirror.ended, { exitCode: 130, err: '' });
 });
 
+t.test('make-mirror, if the destination has keys that the source lacks', async (t) => {
+  const [source, target] = [await startOneNode(t), await startOneNode(t)];
+  for (const key of 'bd') await source.client.put(`from/${key}`, 'new');
+  const line = `make-mirror ${target.endpoint} --prefix from/ --dest-prefix to/`;
+  const old = [...'abcef'].map((key) => `to/${key}=old`);
+  const kept = ['to/a=old', 'to/b=new', 'to/c=old', 'to/d=new', 'to/e=old', 'to/f=old'];
+  t.beforeEach(async () => {
+    await target.client.delete('to/', { prefix: true });
+    for (const key of 'abcef') await target.client.put(`to/${key}`, 'old');
+  });
+  await target.client.put('unrelated', '1');
+
+  await t.test('stops before it writes, and names both flags', async (t) => {
+    const err =
+      /4 keys that .* \("to\/a", "to\/c", "to\/e", \.\.\.\).*--delete-extra.*--keep-extra/;
+    t.match(await source.run(line), { exitCode: 1, err });
+    t.strictSame(await pairsOf(target.client, 'to/'), old);
+  });
+
+  for (const [words, expected] of [
+    [`${line} --delete-extra`, ['to/b=new', 'to/d=new']],
+    [`${line} --keep-extra`, kept],
+    [`etcdctl --endpoints ${source.endpoint} ${line}`, kept],
+  ] as const) {
+    await t.test(words.replaceAll(/ \S+:\d+/g, ''), async (t) => {
+      const mirror = source.start(words);
+      await Promise.race([untilPairs(target.client, 'to/', expected), mirror.ended]);
+      mirror.interrupt();
+      t.match(await mirror.ended, { exitCode: 130, err: /^$/ });
+      t.ok(await target.client.get('unrelated'));
+    });
+  }
+
+  await t.test('--delete-extra is rejected where it cannot be right', async (t) => {
+    for (const [words, err] of [
+      [`${line} --keep-extra`, /not both/],
+      [`${line} --rev 2`, /--rev skips/],
+      [`make-mirror ${source.endpoint} --prefix from/ --no-dest-prefix`, /keys of the source/],
+    ] as const) {
+      t.match(await source.run(`${words} --delete-extra`), { exitCode: 128, err });
+    }
+    t.strictSame(await pairsOf(source.client), ['from/b=new', 'from/d=new']);
+  });
+});
+
 t.test('make-mirror', async (t) => {
   const source = await startOneNode(t);
   const target = await startOneNode(t);
