@@ -19,6 +19,34 @@ export function closestMatch(word: string, known: Iterable<string>): string | un
   return near;
 }
 
+/**
+ * Returns the variables that are set and look like a misspelling of a known one, each with that
+ * one. A numbered name, such as KVORUM_ENDPOINTS_2, is the user's own.
+ *
+ * @param known names that share their first word, such as KVORUM_
+ */
+export function misspeltVariables(
+  environment: Readonly<Record<string, string | undefined>>,
+  known: readonly string[],
+): Map<string, string> {
+  const [prefix] = splitVariable(known[0] ?? '');
+  const settings = known.map((name) => splitVariable(name)[1]);
+  const found = new Map<string, string>();
+  for (const [name, value] of Object.entries(environment)) {
+    if (!value || known.includes(name) || /\d_|\d$|_.$/.test(name)) continue;
+    const [first, rest] = splitVariable(name);
+    if (editDistance(first.toUpperCase(), prefix) > 1) continue;
+    const near = closestMatch(rest, settings);
+    if (near !== undefined) found.set(name, `${prefix}_${near}`);
+  }
+  return found;
+}
+
+function splitVariable(name: string): readonly [first: string, rest: string] {
+  const [first = '', ...rest] = name.split('_');
+  return [first, rest.join('_')];
+}
+
 /** Returns the Damerau-Levenshtein distance: insertions, deletions, changes and adjacent swaps. */
 function editDistance(one: string, other: string): number {
   let twoBefore: number[] = [];

@@ -7,7 +7,12 @@ import { basename } from 'node:path';
 import { codeOf, messageOf } from '../base/errors.ts';
 import { setProcessName } from '../base/proc-self.ts';
 import { commandArguments, type ParsedArguments } from './line/arguments.ts';
-import { COMPLETE_COMMAND, type NamedCommand, subcommandsOf } from './line/command.ts';
+import {
+  COMPLETE_COMMAND,
+  END_JOBS_COMMAND,
+  type NamedCommand,
+  subcommandsOf,
+} from './line/command.ts';
 import { type CommandContext, closeClients } from './line/context.ts';
 import {
   CommandError,
@@ -21,6 +26,8 @@ import {
 import { bindBooleanFlags, isFollowedByBoolean } from './line/flag-words.ts';
 import { endOnUnhandledSignals } from './line/interrupts.ts';
 import type { TypedLine } from './line/job-flags.ts';
+import { enableJobGuard } from './line/job-guard.ts';
+import { checkClientVariables } from './line/misspelt-variables.ts';
 import {
   checkProcessVariables,
   checkText,
@@ -43,6 +50,10 @@ export async function runProcess(): Promise<void> {
   // Without a listener, Node.js would open its debugger, which asks for no login.
   process.on('SIGUSR1', () => {});
   endOnUnhandledSignals();
+  if (process.argv[2] === END_JOBS_COMMAND) {
+    return (await import('./line/job.ts')).endJobs(process.argv.slice(3));
+  }
+  enableJobGuard();
   process.stdout.on('error', (error: Error) => {
     if (codeOf(error) === 'EPIPE') process.exit(EXIT_BROKEN_PIPE);
     process.stderr.write(
@@ -147,20 +158,20 @@ async function runLine(
   const command = await findCommand(line);
   const flags = flagsOf(command);
   const parsed = parseLine(line, flags);
-  if (parsed.argv.help === true) throw new HelpRequest(parsed.argv._.map(String));
-  checkTextArguments(parsed.argv, command?.byteArguments);
   if (command?.jobStart !== undefined) {
     const { checkJobFlags } = await import('./line/job-flags.ts');
     const place = command.words.length + command.jobStart;
-    const warning = checkJobFlags(typed ?? { words: line, flags: {} }, flags, place);
-    if (warning !== undefined) context.terminal.writeError(warning);
+    checkJobFlags(typed ?? { words: line, flags: {} }, flags, place);
   }
+  if (parsed.argv.help === true) throw new HelpRequest(parsed.argv._.map(String));
+  checkTextArguments(parsed.argv, command?.byteArguments);
   const argv = readValues(parsed, flags);
   if (command === undefined) {
     const [word = 'help', ...rest] = argv._.map(String);
     throw word === 'help' ? new HelpRequest(rest) : unknownCommand(word);
   }
   if ('subcommands' in command) rejectSubcommand(argv, command);
+  if (!context.isEtcdctl) checkClientVariables(context.terminal.environment);
   if ('run' in command) await command.run(argv, withFormat(context, command, argv), loadTable);
 }
 

@@ -116,7 +116,8 @@ async function openSocketSender(path: string, failed: (cause: Error) => void): P
 
 function openShellSender(environment: Environment, failed: (cause: Error) => void): Send {
   const shell = spawn('/bin/sh', ['-c', NOTIFY_SCRIPT], {
-    env: environment,
+    // The server's own environment may have passwords and keys.
+    env: { PATH: environment.PATH, NOTIFY_SOCKET: environment.NOTIFY_SOCKET },
     // Stderr is passed as descriptor 3. Node.js makes a child's first three descriptors blocking,
     // and with them the log if that shares their pipe.
     stdio: ['pipe', 'ignore', 'ignore', 2],

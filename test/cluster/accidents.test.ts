@@ -199,7 +199,7 @@ t.test('a directory that was away briefly is not locked out while a disk is full
   const { cluster } = operator;
   const [fault, volume] = [join(cluster.directory, 'fault'), join(cluster.directory, 'volume')];
   await operator.stop(2);
-  await cluster.start(2, [], { NODE_OPTIONS: `--import=${FAULTY_DISK}`, KVORUM_TEST_FAULT: fault });
+  await cluster.start(2, [], { NODE_OPTIONS: `--import=${FAULTY_DISK}`, TEST_DISK_FAULT: fault });
   if ((await cluster.leader()).nodeId !== 0) await cluster.client(ALL, 60_000).moveLeader(0);
   await operator.put('old');
   writeFileSync(fault, DiskFault.Full);

@@ -160,12 +160,13 @@ t.test(
     const asRoot = ['--cacert', authority.caFile, '--cert', root.certFile, '--key', root.keyFile];
     cluster.clientOptions = { tls: { trustedCaFile: authority.caFile, ...root } };
     const files = { CERT_FILE: server.certFile, KEY_FILE: server.keyFile };
-    const settings = { ...files, TRUSTED_CA_FILE: authority.caFile, CLIENT_CERT_AUTH: 'true' };
+    const settings = { ...files, TRUSTED_CA_FILE: authority.caFile };
     operator.environment = Object.fromEntries(
       Object.entries(settings).flatMap(([name, value]) =>
         ['KVORUM_', 'KVORUM_PEER_'].map((prefix) => [prefix + name, value]),
       ),
     );
+    operator.environment.KVORUM_CLIENT_CERT_AUTH = 'true';
     const serve = (id, ...flags) => {
       const place = ['--join', cluster.endpoints[0], '--listen', cluster.endpoints[id]];
       const args = ['serve', ...place, `--data-dir=node-${id}`, ...flags];

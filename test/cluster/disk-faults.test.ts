@@ -36,7 +36,7 @@ async function createSpoilt(t: Test, size: number): Promise<Spoilt> {
     cluster,
     spoil: (id, fault) =>
       fault === undefined ? rm(pathOf(id), { force: true }) : writeFile(pathOf(id), fault),
-    start: (id) => cluster.start(id, [], { NODE_OPTIONS: options, KVORUM_TEST_FAULT: pathOf(id) }),
+    start: (id) => cluster.start(id, [], { NODE_OPTIONS: options, TEST_DISK_FAULT: pathOf(id) }),
   };
 }
 

@@ -56,6 +56,28 @@ for (const [line, signal, ending] of CASES) {
   });
 }
 
+for (const line of new Set(CASES.map(([line]) => line.replace(' a', ' killed')))) {
+  t.test(`SIGKILL ends every process of the job of ${line}`, async (t) => {
+    const { kvorum, running, read } = await startJob(t, line, TREE, TREE_STEPS);
+    kvorum.kill('SIGKILL');
+    await until(() => running().length === 0, { pause: nextPoll });
+    t.notMatch(read('output'), 'next step');
+  });
+}
+
+t.test('a job that ignores SIGTERM does not outlive a killed lock', async (t) => {
+  const job = await startJob(t, 'lock k --ttl=3', `trap '' TERM; step child`, ['child']);
+  job.kvorum.kill('SIGKILL');
+  await t.resolves(until(() => job.running().length === 0, { pause: nextPoll }));
+});
+
+t.test('a job inherits the credentials that the user has exported, and no copy', async (t) => {
+  const words = [process.execPath, PROGRAM, 'etcdctl', 'lock', 'l', '--', 'env'];
+  const child = new Child(words, { environment: { ...environment, ETCDCTL_PASSWORD: 'word' } });
+  const { output } = await child.endWith(t).outcome();
+  t.strictSame(output.match(/^.*=word$/gm), ['ETCDCTL_PASSWORD=word']);
+});
+
 t.test('a watch with a command, and a reader that falls behind', async (t) => {
   const large = 'x'.repeat(1024 * 1024);
   // A second event in the same response would be printed before the first command runs.

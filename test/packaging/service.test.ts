@@ -30,12 +30,12 @@ async function startNode(
   return { node, directory };
 }
 
-/** Prepends to PATH a fake `systemd-notify` that prints its arguments to stderr. */
+/** Prepends to PATH a fake `systemd-notify` that prints its arguments and $SECRET to stderr. */
 async function fakeManager(directory: string): Promise<Record<string, string>> {
   const tool = join(directory, 'systemd-notify');
-  await writeFile(tool, '#!/bin/sh\necho "$NOTIFY_SOCKET: $*" >&2\n');
+  await writeFile(tool, '#!/bin/sh\necho "$NOTIFY_SOCKET$SECRET: $*" >&2\n');
   await chmod(tool, 0o755);
-  return { NOTIFY_SOCKET: 'here', PATH: `${directory}:${process.env.PATH}` };
+  return { NOTIFY_SOCKET: 'here', SECRET: ' leaked', PATH: `${directory}:${process.env.PATH}` };
 }
 
 t.test('a node notifies systemd when it is ready and when it stops', async (t) => {

@@ -8,17 +8,12 @@ import { textToBytes } from '../../base/byte-text.ts';
 import { outwaitRateLimit } from '../../client/operations/retry.ts';
 import { createLock } from '../../client/recipes/lock.ts';
 import { commandArguments } from '../line/arguments.ts';
-import { runChild } from '../line/child-command.ts';
+import { type ChildOptions, runChild } from '../line/child-command.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { type CommandContext, type Invocation, openInvocation } from '../line/context.ts';
 import { CommandError, ExitCode, ReportedFailure, rejectArguments } from '../line/errors.ts';
 import { secondsFlag, TAKES } from '../line/flag-values.ts';
-import {
-  type JobStop,
-  whenAborted,
-  whileJobRuns,
-  withInterruptCleanup,
-} from '../line/interrupts.ts';
+import { whenAborted, whileJobRuns, withInterruptCleanup } from '../line/interrupts.ts';
 import { JOB_GRACE_MS } from '../line/job.ts';
 
 const DETAILS = `\
@@ -30,7 +25,8 @@ command's environment has ETCD_LOCK_KEY, ETCD_LOCK_REV and the fencing token KVO
 On SIGTERM, or SIGHUP from kill, the command gets SIGTERM and may take as long as it needs. The \
 processes that it leaves behind get SIGTERM next, and the lock is released when all have exited. \
 If the lock is lost, or after a second signal, all get SIGTERM at once and SIGKILL \
-${JOB_GRACE_MS / 1_000} seconds later.
+${JOB_GRACE_MS / 1_000} seconds later. If kvorum itself is killed, the same happens, and SIGKILL \
+comes after at most a third of the TTL.
 
 If the terminal hangs up, all get SIGHUP first, which ends a script that traps only SIGTERM. Those \
 that ignore SIGHUP keep running. To outlast the terminal, start kvorum with setsid: nohup has no \
@@ -61,6 +57,8 @@ export const command: Command = defineCommand({
     const ttlSeconds = secondsFlag('ttl')(argv.ttl ?? '10');
     const invocation = await openInvocation(context, argv, 'range', 'history');
     const lock = createLock(invocation.client, textToBytes(name), { ttlSeconds });
+    // If this process dies, the lease has about two thirds of its TTL left.
+    const abandonment = { graceMs: Math.min(JOB_GRACE_MS, (ttlSeconds * 1_000) / 3) };
     // Keep an interrupt handler installed until the lock is released. Otherwise an interrupt
     // would kill the process and leave the lock held.
     await withInterruptCleanup(context, async (signal) => {
@@ -70,7 +68,7 @@ export const command: Command = defineCommand({
       if (command.length === 0) return hold(context, invocation, held, signal);
       // From here on, the command decides how to handle Ctrl-C.
       await whileJobRuns(context, ['SIGINT', 'SIGTERM'], (stop) =>
-        runHolding(context, held, command, signal, stop),
+        runHolding(context, held, { words: command, stop, abandonment }, signal),
       );
     });
   },
@@ -107,9 +105,8 @@ async function hold(
 async function runHolding(
   context: CommandContext,
   held: HeldLock,
-  words: readonly string[],
+  { stop, ...job }: Pick<ChildOptions, 'words' | 'stop' | 'abandonment'>,
   signal: AbortSignal,
-  stop: JobStop,
 ): Promise<void> {
   const environment = {
     ETCD_LOCK_KEY: held.key.toString(),
@@ -123,7 +120,7 @@ async function runHolding(
     if (signal.aborted) throw cancelled();
     if (held.lost.aborted) throw new CommandError(ExitCode.Error, 'session expired');
     const failure = await runChild({
-      words,
+      ...job,
       terminal: context.terminal,
       environment,
       input: context.terminal.input === undefined ? 'ignore' : 'inherit',

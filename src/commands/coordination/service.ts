@@ -29,7 +29,13 @@ import { checksOf } from './service/checks.ts';
 import { type KeepOptions, keepRegistered } from './service/keep-registered.ts';
 
 const TAG_FLAG = {
-  tag: { ...TAKES.text, array: true, describe: 'tag to attach to the instance; may be repeated' },
+  // Without `nargs`, a list would take the arguments after it, and with them a job.
+  tag: {
+    ...TAKES.text,
+    array: true,
+    nargs: 1,
+    describe: 'tag to attach to the instance; may be repeated',
+  },
 } as const satisfies Flags;
 
 const SERVICE_REGISTER_FLAGS = {

@@ -6,6 +6,7 @@
 import { parseSignedGoDuration } from '../../base/go-duration.ts';
 import { startupError } from '../line/errors.ts';
 import { parseBoolean } from '../line/flag-values.ts';
+import { environmentName } from '../line/settings.ts';
 import { adjustValues } from './adjust-values.ts';
 import { readConfigFile } from './config-file.ts';
 import { ETCD_FLAGS, OBSOLETE_FLAGS } from './flags.ts';
@@ -13,6 +14,7 @@ import { checkValue, type GivenFlags, parseGoFlags } from './go-flags.ts';
 import {
   checkUnknownSetting,
   isSecuritySetting,
+  requestsProtection,
   type UnknownSetting,
 } from './security-settings.ts';
 
@@ -23,6 +25,9 @@ const SERVICE_LINK = /_(?:SERVICE_HOST$|PORT(?:_|$))/;
 
 /** Variables that container images and clients define for themselves, such as ETCD_SSL_DIR. */
 const OTHER_PROGRAM = /_(?:DIR|FLAGS)$|^ETCD_(?:CA_?CERT(?:_FILE)?|CERT|KEY)$/;
+
+/** A misspelled ETCD_DATA_DIR would start an empty member elsewhere. */
+const DATA_DIR = /^ETCD_D[AT]{1,4}_DIR$/;
 
 /** The flags that were set, and warnings about them. */
 export type EtcdOptions = {
@@ -49,6 +54,7 @@ export async function readOptions(
     ? await readFileInstead(configFile, flags, environment)
     : readEnvironment(flags, environment);
   const { given, warnings } = adjustValues(read.given);
+  checkServeVariables(environment, given);
   const obsolete = OBSOLETE_FLAGS.filter((name) => parsed.has(name)).map(
     (name) => `--${name} is ignored: etcd no longer uses it either`,
   );
@@ -84,7 +90,7 @@ function readEnvironment(
     const where = `${variable} in the environment`;
     if (flag === undefined || variable !== variable.toUpperCase()) {
       const isForeign = SERVICE_LINK.test(variable) || OTHER_PROGRAM.test(variable);
-      if (!isForeign) unknown.push({ name, flag: name, value, where });
+      if (!isForeign || DATA_DIR.test(variable)) unknown.push({ name, flag: name, value, where });
       // The value is left out, because it may be a password.
       warnings.push(`unrecognized environment variable ${variable}`);
       continue;
@@ -98,6 +104,18 @@ function readEnvironment(
   }
   for (const setting of unknown) checkUnknownSetting(setting, all);
   return { given: all, warnings };
+}
+
+/** Rejects a protection that is set only under the name that `kvorum serve` reads. */
+function checkServeVariables(
+  environment: Readonly<Record<string, string | undefined>>,
+  given: GivenFlags,
+): void {
+  for (const name of ETCD_FLAGS.keys()) {
+    const variable = environmentName(name);
+    if (given.has(name) || !requestsProtection(name, environment[variable] ?? '')) continue;
+    throw startupError(`kvorum etcd does not read ${variable}: set --${name} instead, or unset it`);
+  }
 }
 
 /** Reads the config file. As in etcd, flags and variables are then ignored. */

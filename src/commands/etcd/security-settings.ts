@@ -1,11 +1,12 @@
 /**
  * Recognizes the name of a security setting. etcd ignores a config key or an environment variable
- * that it does not know. kvorum refuses to start if the setting may be meant to protect the server.
+ * that it does not know. kvorum refuses to start if the setting may be meant to protect the server,
+ * or is a misspelling of one that is not given.
  */
 
 import { closestMatch } from '../../base/suggestions.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
-import { ETCD_FLAGS } from './flags.ts';
+import { ETCD_FLAGS, OBSOLETE_FLAGS } from './flags.ts';
 import type { GivenFlags } from './go-flags.ts';
 
 /** A config key or an environment variable that names no flag. */
@@ -19,8 +20,10 @@ export type UnknownSetting = {
   readonly where: string;
 };
 
-const SECURITY_TERMS =
-  /tls|ssl|cert|crl|cipher|secur|trust|allowed|whitelist|cors|auth|crypt|jwt|audit|\b(?:ca|cn)\b/;
+const SECURITY_TERMS = [
+  /tls|ssl|cert|crl|cipher|secur|trust|allowed|\b(?:ca|cn)\b/,
+  /whitelist|cors|auth|crypt|jwt|audit|recipient/,
+];
 
 /** Values that request no protection. */
 const DISABLED = /^(?:|false|no|off)$/i;
@@ -31,6 +34,15 @@ const SUPERSEDED: ReadonlyMap<string, string> = new Map([
   ['peer-ca-file', 'peer-trusted-ca-file'],
 ]);
 
+/** Names that are close to a flag, but are not misspelled. */
+const OTHER_NAMES = [
+  'conf-file',
+  'log-output',
+  'check-config',
+  'config-file',
+  ...SUPERSEDED.keys(),
+];
+
 /**
  * Returns true if a name contains a security term, or is a misspelling of a flag that does.
  *
@@ -38,16 +50,35 @@ const SUPERSEDED: ReadonlyMap<string, string> = new Map([
  */
 export function isSecuritySetting(name: string): boolean {
   return [name, closestMatch(name, ETCD_FLAGS.keys()) ?? ''].some((each) =>
-    SECURITY_TERMS.test(each),
+    SECURITY_TERMS.some((terms) => terms.test(each)),
   );
 }
 
-/** Checks that ignoring a setting drops no protection. @throws CommandError */
+/** Returns true if a security setting has a value that turns it on. */
+export function requestsProtection(name: string, value: string): boolean {
+  return !DISABLED.test(value) && isSecuritySetting(name);
+}
+
+/** Checks that ignoring a setting drops no protection or intended value. @throws CommandError */
 export function checkUnknownSetting(setting: UnknownSetting, given: GivenFlags): void {
   const { name, flag, value, where } = setting;
-  if (DISABLED.test(value) || !isSecuritySetting(name)) return;
-  if (given.has(SUPERSEDED.get(flag) ?? '')) return;
   const remedy = "correct or remove it (see 'kvorum etcd --help')";
-  const text = `unknown security setting ${where}: kvorum cannot enforce it; ${remedy}`;
-  throw new CommandError(ExitCode.Error, text);
+  const hasSuccessor = given.has(SUPERSEDED.get(flag) ?? '');
+  if (requestsProtection(name, value) && !hasSuccessor) {
+    const text = `unknown security setting ${where}: kvorum cannot enforce it; ${remedy}`;
+    throw new CommandError(ExitCode.Error, text);
+  }
+  const meant = closestMatch(flag, ETCD_FLAGS.keys());
+  // A unit often passes a variable of its own to the flag, as in `--data-dir $ETCD_DATADIR`.
+  if (value === '' || meant === undefined || given.has(meant) || isOtherName(flag, meant)) return;
+  throw new CommandError(
+    ExitCode.Error,
+    `unknown setting ${where}: it resembles ${meant}; ${remedy}`,
+  );
+}
+
+/** Returns true for a name that etcd's images or its earlier releases define. */
+function isOtherName(name: string, meant: string): boolean {
+  if (name.endsWith('-dir')) return meant !== 'data-dir';
+  return OBSOLETE_FLAGS.includes(name) || OTHER_NAMES.includes(name) || meant === 'version';
 }

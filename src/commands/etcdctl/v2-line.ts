@@ -1,6 +1,7 @@
 /** Rewrites a command line of etcdctl v2 (ETCDCTL_API=2) with the flags of etcdctl v3. */
 
 import { V2_FLAGS, V2_SUBCOMMANDS } from '../keys/v2/subcommands.ts';
+import type { TypedLine } from '../line/job-flags.ts';
 import { type Flags, GLOBAL_FLAGS } from '../line/settings.ts';
 import { positionalPlaces, rewriteFlags, takeFlags } from './words.ts';
 
@@ -45,14 +46,13 @@ export function translateV2(
   given: readonly string[],
   environment: Readonly<Record<string, string | undefined>>,
 ): readonly string[] {
-  const words = rewriteFlags(given, (word) =>
-    LONG_FLAGS.some((name) => word.split('=')[0] === `-${name}`) ? `-${word}` : word,
-  );
+  const words = withTwoDashes(given);
   const { values, rest } = takeFlags(words, {
     ...GLOBAL_V2_FLAGS,
     endpoints: GLOBAL_FLAGS.endpoints,
   });
-  if (values.has('version')) return ['version'];
+  // After the name of a job, -v is rejected instead (job-flags.ts).
+  if (values.has('version') && !rest.includes('exec-watch')) return ['version'];
   const lookUp = (name: string): string | undefined =>
     values.get(name)?.at(-1) || environment[`ETCDCTL_${name.toUpperCase().replace('-', '_')}`];
   const flags = Object.entries(SOURCES).flatMap(([name, sources]) => {
@@ -60,6 +60,22 @@ export function translateV2(
     return value === undefined ? [] : [`--${name}=${value}`];
   });
   return [...flags, ...translateCommand(rest, values.get('output')?.at(-1))];
+}
+
+/** Returns a line as it was typed, but with the command's name in kvorum. */
+export function typedV2(given: readonly string[], removed: Flags): TypedLine {
+  const words = withTwoDashes(given);
+  const isKeyCommand = words.includes('exec-watch');
+  return {
+    words: isKeyCommand ? ['v2', ...words] : words,
+    flags: { ...removed, ...GLOBAL_V2_FLAGS },
+  };
+}
+
+function withTwoDashes(words: readonly string[]): string[] {
+  return rewriteFlags(words, (word) =>
+    LONG_FLAGS.some((name) => word.split('=')[0] === `-${name}`) ? `-${word}` : word,
+  );
 }
 
 function translateCommand(words: readonly string[], output: string | undefined): readonly string[] {

@@ -1,6 +1,6 @@
 /** Runs a user's command as a child process, such as for a watch event or while holding a lock. */
 
-import { type ChildProcess, spawn } from 'node:child_process';
+import type { ChildProcess, StdioOptions } from 'node:child_process';
 import { constants } from 'node:os';
 import { onAbort } from '../../base/abort.ts';
 import { codeOf } from '../../base/errors.ts';
@@ -8,7 +8,7 @@ import { sharePipes } from '../terminal/shared-pipes.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import type { CommandContext } from './context.ts';
 import { type JobStop, whenAborted, whileJobRuns } from './interrupts.ts';
-import { JOB_GRACE_MS, Job } from './job.ts';
+import { type Abandonment, JOB_GRACE_MS, Job } from './job.ts';
 
 /** The command to run and its environment. */
 export type ChildOptions = {
@@ -20,6 +20,7 @@ export type ChildOptions = {
   /** Whether the child may read the terminal's stdin. */
   readonly input: 'inherit' | 'ignore';
   readonly stop: JobStop;
+  readonly abandonment?: Abandonment;
   /** Signals that this process forwards to the child. */
   readonly passedOn?: readonly NodeJS.Signals[];
 };
@@ -56,9 +57,6 @@ export async function runChild(options: ChildOptions): Promise<ChildFailure | un
   const end = (): void => {
     if (child !== undefined) ended ??= job.end(child, stop);
   };
-  // This process exits early if it crashes, or if its output is closed.
-  const abandon = (): void => child && job.abandon(child);
-  process.on('exit', abandon);
   // Listen before the command starts: a signal sent once it runs must not end this process.
   for (const name of passedOn) process.on(name, forward);
   const removers = [stop.requested, stop.urgent].map((signal) => onAbort(signal, end));
@@ -72,7 +70,7 @@ export async function runChild(options: ChildOptions): Promise<ChildFailure | un
     await ended;
     return failure;
   } finally {
-    process.off('exit', abandon);
+    job.release();
     for (const remove of removers) remove();
     for (const name of passedOn) process.off(name, forward);
   }
@@ -94,9 +92,9 @@ export function runForEvent(
     onAbort(given.requested, () => setTimeout(() => late.abort(), JOB_GRACE_MS).unref());
     onAbort(given.urgent, () => late.abort());
     const stop = { requested: late.signal, urgent: late.signal };
-    const failure = await runChild({ words, terminal, environment, input: 'ignore', stop }).finally(
-      stopListening,
-    );
+    const abandonment = { finishMs: JOB_GRACE_MS };
+    const options = { words, terminal, environment, input: 'ignore', stop, abandonment } as const;
+    const failure = await runChild(options).finally(stopListening);
     given.requested.throwIfAborted();
     return failure;
   });
@@ -111,14 +109,13 @@ async function prepareOutput(terminal: Terminal, stop: JobStop): Promise<void> {
   await Promise.race([write(), whenAborted(stop.requested)]);
 }
 
-function start({ words, terminal, environment, input }: ChildOptions, job: Job): ChildProcess {
-  const [program = '', ...args] = words;
+function start(options: ChildOptions, job: Job): ChildProcess {
+  const { words, terminal, environment, input, abandonment } = options;
   const isOnScreen = terminal.output === process.stdout;
   const output = isOnScreen ? 'inherit' : 'pipe';
-  const child = spawn(program, args, {
-    stdio: [isOnScreen ? input : 'ignore', output, output],
-    env: { ...terminal.environment, ...environment, ...job.environment },
-  });
+  const env = { ...terminal.environment, ...environment };
+  const stdio: StdioOptions = [isOnScreen ? input : 'ignore', output, output];
+  const child = job.start(words, { stdio, env }, abandonment);
   child.stdout?.on('data', (chunk: Buffer) => {
     terminal.write(chunk);
     terminal.flush();

@@ -11,6 +11,9 @@ import type { Flags } from './settings.ts';
 /** Hidden command that completion scripts call. It prints one candidate per line. */
 export const COMPLETE_COMMAND = '__complete';
 
+/** Hidden command that ends the jobs of a process that has died (job-guard.ts). */
+export const END_JOBS_COMMAND = '__end-jobs';
+
 /** Runs a command. `loadTable` imports all commands, for one that completes or runs others. */
 type Run<Argv> = (
   argv: Argv,

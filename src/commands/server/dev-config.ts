@@ -16,6 +16,7 @@ import { checkVariables } from './variables.ts';
 
 /** Builds and validates the configurations. @throws CommandError, ServerError, NodeFault */
 export function readDevConfigs(settings: ServerSettings, terminal: Terminal): DevConfig[] {
+  checkVariables(terminal.environment);
   const cluster = readDevCluster(settings);
   const tuning = readTuning(settings);
   const tls = readServerTls(settings);
@@ -24,10 +25,10 @@ export function readDevConfigs(settings: ServerSettings, terminal: Terminal): De
   return cluster.nodes.map((node, slot) => ({
     ...tuning,
     ...readAddresses(slot === 0 ? settings : withoutSharedPorts(settings), node, tls),
-    // The nodes share the cores, one DNS port and one environment.
+    // The nodes share the cores and one DNS port.
     gateway: { ...tuning.gateway, threadCount: tuning.gateway.threadCount ?? 1 },
     dns: slot === 0 ? dns : undefined,
-    warnings: slot === 0 ? checkVariables(terminal.environment) : [],
+    warnings: [],
     audit: tuning.audit && auditOfNode(tuning.audit, node.id),
     backup: tuning.backup && { ...tuning.backup, restoresAtFirstStart: false },
     name: undefined,

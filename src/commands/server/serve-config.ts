@@ -27,6 +27,7 @@ type Membership = { readonly bootstrap: Bootstrap; readonly own: OwnAddress };
 
 /** Builds and validates the configuration. @throws CommandError, ServerError, NodeFault */
 export function readServeConfig(settings: ServerSettings, terminal: Terminal): ServerConfig {
+  checkVariables(terminal.environment);
   const forceNewCluster = readForceNewCluster(settings);
   const dataDir = settings.get('data-dir');
   const tuning = readTuning(settings);
@@ -48,7 +49,7 @@ export function readServeConfig(settings: ServerSettings, terminal: Terminal): S
     followsRestore: true,
     forceNewCluster,
     rootPasswordFile: settings.get('root-password-file'),
-    warnings: [...checkVariables(terminal.environment), ...checkUnused(settings, bootstrap)],
+    warnings: checkUnused(settings, bootstrap),
   };
 }
 

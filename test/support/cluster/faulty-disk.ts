@@ -1,6 +1,6 @@
 /**
  * Preloaded into a node process (`node --import`) to inject the disk fault that is written in the
- * file named by KVORUM_TEST_FAULT. The node still writes through node:fs, and only its WAL writes
+ * file named by TEST_DISK_FAULT. The node still writes through node:fs, and only its WAL writes
  * are affected.
  */
 
@@ -31,7 +31,7 @@ const SECTOR_BYTES = 512;
 type Written = (error: NodeJS.ErrnoException | null, written: number) => void;
 type Write = (done: Written) => void;
 
-const faultPath = process.env.KVORUM_TEST_FAULT;
+const faultPath = process.env.TEST_DISK_FAULT;
 if (faultPath !== undefined) spoil(faultPath);
 
 function spoil(path: string): void {

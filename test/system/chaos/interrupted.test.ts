@@ -26,11 +26,11 @@ function processesOf(name: string): number[] {
 }
 
 t.test('SIGINT removes the processes, namespaces, mounts and files of a run', async (t) => {
-  const mark = `KVORUM_CHAOS_TEST=${process.pid}`;
+  const mark = `CHAOS_TEST=${process.pid}`;
   const binary = join(t.testdir(), 'kvorum');
   writeFileSync(binary, `#!/bin/sh\nexec '${process.execPath}' '${SERVER}' "$@"\n`);
   chmodSync(binary, 0o755);
-  const environment = { BINARY: binary, MINUTES: '1', KVORUM_CHAOS_TEST: `${process.pid}` };
+  const environment = { BINARY: binary, MINUTES: '1', CHAOS_TEST: `${process.pid}` };
   const run = new Child([process.execPath, MAIN], { environment });
   t.teardown(() => run.kill('SIGINT'));
   await run.printed('round 1:');

@@ -1,6 +1,5 @@
 /** Health checks for a service: by HTTP, by TCP connection or by shell command. */
 
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { messageOf } from '../../../base/errors.ts';
@@ -65,13 +64,13 @@ function tcpCheck(place: string): Check {
 function commandCheck(line: string): Check {
   return async (signal) => {
     const job = new Job();
-    const env = { ...process.env, ...job.environment };
-    const child = spawn('sh', ['-c', line], { stdio: 'ignore', env });
+    const child = job.start(['sh', '-c', line], { stdio: 'ignore', env: process.env });
     const [code, signalName] = await once(child, 'exit', { signal }).catch((error: unknown) => {
       // The deregistration does not wait for them.
-      void job.end(child, { requested: signal, urgent: signal });
+      void job.end(child, { requested: signal, urgent: signal }).then(() => job.release());
       throw error;
     });
+    job.release();
     return code === 0 ? undefined : `"${line}" exited with ${code ?? signalName}`;
   };
 }

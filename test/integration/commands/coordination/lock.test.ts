@@ -1,9 +1,12 @@
 /** `kvorum lock` and `kvorum elect`: acquiring, running a child command, and exiting. */
 
 import t from 'tap';
+import { ROOT } from '../../../../include/kvstore.ts';
 import { createElection } from '../../../../src/client/recipes/election.ts';
 import { createLock } from '../../../../src/client/recipes/lock.ts';
+import { runCommand } from '../../../support/commands/fake-terminal.ts';
 import { startOneNode } from '../../../support/commands/one-node.ts';
+import { enableAuth, PASSWORD } from '../../../support/node/admit/auth-fixture.ts';
 
 t.test('lock', async (t) => {
   const { client, run, start } = await startOneNode(t);
@@ -103,22 +106,39 @@ t.test('elect', async (t) => {
   });
 });
 
-t.test('without --, a flag after the job is refused, or taken with a warning', async (t) => {
+t.test('a job gets all its arguments, or does not run', async (t) => {
   const { run, endpoint } = await startOneNode(t);
+  const refusal = { exitCode: 1, out: /^$/, err: /put -- before echo/ };
   const locks = ['lock echo', `etcdctl --endpoints ${endpoint} lock echo`];
   for (const line of [...locks, 'service register a --port 1', 'v2 exec-watch /a']) {
-    for (const flag of ['-x', '-w']) {
-      const refusal = { exitCode: 1, out: /^$/, err: /to pass flags to echo, put -- before it/ };
-      t.match(await run(`${line} echo a ${flag}`), refusal, `${line} ${flag}`);
+    for (const rest of ['-x', '-w', '-v', '-h', '--ttl 5', '--debug', '--user b', '-- b', '--']) {
+      t.match(await run(`${line} echo a ${rest}`), refusal, `${line} ${rest}`);
     }
+  }
+  for (const flag of ['-v', '-o json', '-u b', '-timeout 1s', '-r']) {
+    const words = `etcdctl --endpoints ${endpoint} exec-watch /a echo a ${flag}`.split(' ');
+    t.match(await runCommand(words, { environment: { ETCDCTL_API: '2' } }), refusal, `v2 ${flag}`);
   }
   for (const line of locks) {
     t.hasStrict(await run(`${line} -v --ttl 5 echo a -1`), { out: 'a -1\n', err: '' });
-    t.hasStrict(await run(`${line} -- echo a -v`), { out: 'a -v\n', err: '' });
-    t.match(await run(`${line} echo a --ttl 5`), { out: /^a\n$/, err: /takes --ttl.*put --/ });
+    t.hasStrict(await run(`${line} -- echo a -v -- 01 -h`), { out: 'a -v -- 01 -h\n', err: '' });
   }
-  for (const line of [...locks, 'service register a --port 1']) {
-    t.match(await run(`${line} echo a -v`), { exitCode: 0, out: /^a\n$/, err: /takes --verbose/ });
+  const tagged = await run('service register a --port 1 --tag b --tag c echo d');
+  t.hasStrict(tagged, { exitCode: 0, out: 'd\n' });
+});
+
+t.test('a job gets no password or token that the user has not exported', async (t) => {
+  const { endpoint } = await startOneNode(t);
+  const root = await enableAuth(t, [endpoint]);
+  const { token } = await root.logIn(ROOT, PASSWORD);
+  for (const [flag, prompted] of [
+    [`--user=${ROOT}:${PASSWORD}`, ''],
+    [`--user=${ROOT}`, `${PASSWORD}\n`],
+    [`--auth-jwt-token=${token}`, ''],
+  ]) {
+    const input = `${prompted}lock a -- /usr/bin/env\n`;
+    const { out } = await runCommand(['shell', `--endpoints=${endpoint}`, flag], { input });
+    t.match(out, `KVORUM_ENDPOINTS=${endpoint}`);
+    t.notMatch(out, /_(USER|PASSWORD|JWT_TOKEN)=/);
   }
-  t.match(await run(`${locks[1]} echo a --debug`), { exitCode: 0, err: /takes --debug/ });
 });

@@ -111,12 +111,16 @@ t.test('the check creates no file and contacts no host', async (t) => {
   t.same(readdirSync(dir, { recursive: true }), before);
 });
 
-t.test('the check prints warnings on stderr and succeeds', async (t) => {
+t.test('the check rejects an unknown variable', async (t) => {
   const environment = { KVORUM_CHECK_CONFIG: 'true' };
   t.match(await runCommand(argsOf(`${LISTED} --check-config`), { environment }), {
-    ...VALID,
-    err: /^Warning: unknown environment variable KVORUM_CHECK_CONFIG/,
+    exitCode: 1,
+    out: /^$/,
+    err: /^Error: unknown environment variable KVORUM_CHECK_CONFIG/,
   });
+});
+
+t.test('the check prints warnings on stderr and succeeds', async (t) => {
   const named = `${etcd()} --initial-cluster default=http://localhost:${peer} --check-config`;
   t.match(await runCommand(argsOf(named)), { ...VALID, err: /localhost was not resolved/ });
   const joined = `${JOIN} --backup-target @backups --backup-auto-restore --check-config`;

@@ -188,8 +188,7 @@ const refusals: readonly (readonly [line: string, exitCode: number, ...lines: st
   [
     'lock a sh -c true',
     1,
-    "unknown shorthand flag: 'c' in -c",
-    'Hint: to pass flags to sh, put -- before it',
+    "a flag after sh could be its own or kvorum's: put -- before sh, after kvorum's flags",
     helpOf('lock'),
   ],
   ['elect', 128, 'elect takes one election name argument and an optional proposal argument'],

@@ -1,0 +1,59 @@
+/**
+ * Ends this process's jobs if it dies, even of SIGKILL.
+ *
+ * The guard is a shell that reads the list of running jobs from a pipe, one line per change. The
+ * kernel closes the pipe when this process dies. If the last list is not empty, the shell then runs
+ * this program to end those jobs. A shell needs far less memory than Node.js, and survives
+ * `killall kvorum`. Its own session keeps the terminal's signals from it. A system without /bin/sh,
+ * such as the container image, has no guard.
+ */
+
+import { spawn } from 'node:child_process';
+import type { Socket } from 'node:net';
+import { isSea } from 'node:sea';
+import { END_JOBS_COMMAND } from './command.ts';
+
+/** The program is passed in variables, so that `pkill -f kvorum` does not match the shell. */
+const GUARD_SCRIPT = `
+  while read -r line; do jobs=$line; done
+  [ -z "$jobs" ] || exec "$RUNTIME" \${SCRIPT:+"$SCRIPT"} ${END_JOBS_COMMAND} $jobs
+`;
+
+let isEnabled = false;
+let pipe: Socket | undefined;
+const records = new Map<object, string>();
+
+/** Call this only if the process runs kvorum's entry point, which the guard runs again. */
+export function enableJobGuard(): void {
+  isEnabled = true;
+}
+
+/**
+ * Sets what the guard knows of a job.
+ *
+ * @param record an argument of END_JOBS_COMMAND, without spaces; undefined once the job is over
+ */
+export function guardJob(job: object, record: string | undefined): void {
+  if (!isEnabled) return;
+  if (record === undefined) records.delete(job);
+  else records.set(job, record);
+  if (pipe?.writable !== true) pipe = startGuard();
+  pipe?.write(`${[...records.values()].join(' ')}\n`);
+}
+
+function startGuard(): Socket | undefined {
+  const { PATH, LD_LIBRARY_PATH } = process.env;
+  const program = { RUNTIME: process.execPath, SCRIPT: isSea() ? '' : process.argv[1] };
+  const guard = spawn('/bin/sh', ['-c', GUARD_SCRIPT], {
+    cwd: '/',
+    detached: true,
+    env: { PATH, LD_LIBRARY_PATH, ...program },
+    stdio: ['pipe', 'ignore', 'ignore'],
+  });
+  // It is missing if this process has no descriptor left.
+  const input = guard.stdin as Socket | undefined;
+  // The next change starts another guard.
+  guard.on('error', () => {}).unref();
+  input?.on('error', () => {}).unref();
+  return input;
+}
