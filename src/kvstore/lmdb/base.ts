@@ -10,7 +10,7 @@
  * during a count or a scan. Values are copied out of LMDB's shared buffer, unless borrowed.
  *
  * Every record has a checksum (checksum.ts). A checksum mismatch or an LMDB read error is thrown as
- * StoreCorruption.
+ * StoreCorruption. A miss and the bounds of a range are verified too (gaps.ts).
  *
  * Limits: keys of 1 to WHOLE_KEY_BYTES_MAX bytes.
  */
@@ -37,6 +37,7 @@ import { checkMapGrowth } from './address-space.ts';
 import { CHECKSUM_BYTES, CorruptionTracker } from './checksum.ts';
 import { fetchPages } from './fetch-pages.ts';
 import { checkSameFile, identifyFile } from './file-identity.ts';
+import { Gaps } from './gaps.ts';
 import { onIoThread } from './io-threads.ts';
 import { PageFaults } from './page-faults.ts';
 import { META_PAGES } from './pages.ts';
@@ -278,12 +279,14 @@ class View implements ByteMapSnapshot {
   readonly #transaction: Transaction;
   readonly #options: { readonly transaction: Transaction };
   readonly #corruptions: CorruptionTracker;
+  readonly #gaps: Gaps;
 
   constructor(file: LmdbTrees, transaction: Transaction, corruptions: CorruptionTracker) {
     this.#file = file;
     this.#trees = file.trees;
     this.#transaction = transaction;
     this.#options = { transaction };
+    this.#gaps = new Gaps(file, transaction, corruptions);
     this.#corruptions = corruptions;
   }
 
@@ -302,14 +305,20 @@ class View implements ByteMapSnapshot {
     return shared && this.#checkedValue(table, key, shared);
   }
 
-  readonly has = (table: Table, key: Buffer): boolean => this.#find(table, key) !== undefined;
+  /** Only for a key that an overlay holds, so the write that put it there has verified a miss. */
+  readonly has = (table: Table, key: Buffer): boolean =>
+    readPages(this.#corruptions, () => this.#trees[table]!.getBinaryFast(key, this.#options)) !==
+    undefined;
 
   readonly cursor = (table: Table, bounds: ScanBounds): PairCursor => {
     const { trees, lending, lastChecksum } = this.#file;
     const tree = (bounds.lends === true ? lending : trees)[table]!;
     return readPages(this.#corruptions, () => {
+      this.#gaps.checkBound(table, bounds.reverse ? bounds.to : bounds.from);
       const pairs = tree.getRange(rangeOptions(bounds, this.#transaction))[Symbol.iterator]();
-      return new LmdbCursor(pairs, table, lastChecksum, this.#corruptions);
+      return new LmdbCursor(pairs, table, lastChecksum, this.#corruptions, (last) =>
+        this.#gaps.checkEnd(table, bounds, last),
+      );
     });
   };
 
@@ -321,12 +330,16 @@ class View implements ByteMapSnapshot {
     if (isEmptyRange(bounds)) return;
     const tree = this.#trees[table]!;
     readPages(this.#corruptions, () => {
+      this.#gaps.checkBound(table, bounds.reverse ? bounds.to : bounds.from);
+      let last: Buffer | undefined;
       // Looking up each value by key avoids allocating a buffer per value.
       for (const key of tree.getKeys(rangeOptions(bounds, this.#transaction))) {
         const shared = tree.getBinaryFast(key, this.#options);
         if (shared === undefined) throw this.#corruptions.corruption('a listed key has no value');
         if (!visit(key, this.#checkedValue(table, key, shared))) return;
+        last = key;
       }
+      this.#gaps.checkEnd(table, bounds, last);
     });
   };
 
@@ -335,7 +348,9 @@ class View implements ByteMapSnapshot {
   /** Returns a record with its checksum. The next read overwrites the buffer and its `length`. */
   #find(table: Table, key: Buffer): Buffer | undefined {
     try {
-      return this.#trees[table]!.getBinaryFast(key, this.#options);
+      const shared = this.#trees[table]!.getBinaryFast(key, this.#options);
+      if (shared === undefined) this.#gaps.checkAbsent(table, key);
+      return shared;
     } catch (cause) {
       throw asCorruption(cause, this.#corruptions);
     }
@@ -352,26 +367,22 @@ class View implements ByteMapSnapshot {
     const tree = this.#trees[table]!;
     const isAll = !Number.isFinite(countMax);
     const most = Math.max(countMax, COUNT_PROBE_KEYS_MIN);
+    const { to } = bounds;
     let { from } = bounds;
     let count = 0;
     for (let stride = COUNT_PROBE_KEYS_MIN; !isAll; stride *= 2) {
       if (count + stride > most) return { count, rest: from };
-      const next = this.#keyAfter(tree, { ...bounds, from }, stride);
-      if (next === undefined) break;
+      const next = this.#gaps.keyAfter(table, from, stride);
+      if (next === undefined || (to !== undefined && next.compare(to) >= 0)) break;
       from = next;
       count += stride;
     }
-    const rest = rangeOptions({ ...bounds, from }, this.#transaction);
-    return { count: count + tree.getKeysCount(rest), rest: undefined };
-  }
-
-  /** Returns the key after the first `count` keys, or undefined if it is out of bounds. */
-  #keyAfter(tree: Tree, bounds: ScanBounds, count: number): Buffer | undefined {
-    const options = { ...rangeOptions(bounds, this.#transaction), offset: count, limit: 1 };
-    for (const key of tree.getKeys(options)) {
-      return bounds.to !== undefined && key.compare(bounds.to) >= 0 ? undefined : key;
-    }
-    return undefined;
+    const restCount = tree.getKeysCount(rangeOptions({ ...bounds, from }, this.#transaction));
+    // The count stops at the first key beyond its bound, which may be a corrupt one.
+    if (to === undefined) this.#gaps.checkBound(table, from);
+    else this.#gaps.keyAfter(table, from, restCount);
+    this.#gaps.checkBound(table, to);
+    return { count: count + restCount, rest: undefined };
   }
 }
 
@@ -383,13 +394,16 @@ class LmdbCursor implements PairCursor {
   readonly #table: Table;
   readonly #lastChecksum: () => number;
   readonly #corruptions: CorruptionTracker;
+  readonly #checkEnd: (last: Buffer | undefined) => void;
 
   constructor(
     pairs: Iterator<{ key: Buffer; value: Buffer }>,
     table: Table,
     lastChecksum: () => number,
     corruptions: CorruptionTracker,
+    checkEnd: (last: Buffer | undefined) => void,
   ) {
+    this.#checkEnd = checkEnd;
     this.#pairs = pairs;
     this.#table = table;
     this.#lastChecksum = lastChecksum;
@@ -413,7 +427,9 @@ class LmdbCursor implements PairCursor {
   #next(): { key: Buffer; value: Buffer } | undefined {
     try {
       const next = this.#pairs.next();
-      return next.done === true ? undefined : next.value;
+      if (next.done !== true) return next.value;
+      this.#checkEnd(this.key);
+      return undefined;
     } catch (cause) {
       throw asCorruption(cause, this.#corruptions);
     }

@@ -1,23 +1,34 @@
 /**
- * A bit flip in a key of a leaf or branch page can make a point read miss an existing key. A scrub
- * detects every such flip, and a corrupt store is never mistaken for an empty or older one.
+ * A bit flip in a key of a leaf or branch page can make a search miss an existing key. The request
+ * then fails, and a scrub detects the flip. A corrupt store is never mistaken for an older one.
  */
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import {
+  CompareResult,
+  CompareTarget,
   SCRUB_BEGIN,
   type ScrubPosition,
+  SortOrder,
   type Store,
   StoreCorruption,
 } from '../../../../include/kvstore.ts';
+import { ErrorCode } from '../../../../include/rpc.ts';
 import { createRandom } from '../../../../src/base/random.ts';
 import { createLmdbLocation } from '../../../../src/kvstore/lmdb/store-directory.ts';
 import { openStore } from '../../../../src/kvstore/store.ts';
 import { CONFIGURATION } from '../../../support/kvstore/entries.ts';
 import { flipAll } from '../../../support/kvstore/lmdb/bit-rot.ts';
-import { putOf, rangeOf } from '../../../support/kvstore/store-requests.ts';
+import {
+  compareOf,
+  deleteOf,
+  putOf,
+  putOp,
+  rangeOf,
+  txnOf,
+} from '../../../support/kvstore/store-requests.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 
 const KEY_COUNT = 400;
@@ -62,9 +73,21 @@ function keysIn(file: Buffer): { at: number; sizeBytes: number }[] {
   return keys.filter(({ sizeBytes }) => sizeBytes > 0);
 }
 
-function isMissing(store: Store, key: string): boolean {
-  const found = store.range(rangeOf(key));
-  return typeof found !== 'number' && found.count === 0;
+/** Reads in every way that depends on a search. */
+function readAll(store: Store, first: number): unknown[] {
+  const gets = Array.from({ length: KEY_COUNT }, (_, count) => rangeOf(keyOf(count)));
+  const forms = [{}, { countOnly: true }, { sortOrder: SortOrder.Descend }, { limit: 2 }];
+  const ranges = [3, 150].flatMap((length) =>
+    Array.from(
+      { length: Math.floor(KEY_COUNT / length) },
+      (_, slot) => first + slot * length,
+    ).flatMap((from) => forms.map((form) => rangeOf(keyOf(from), keyOf(from + length), form))),
+  );
+  return [...gets, ...ranges].map((request) => {
+    const found = store.range({ ...request, keysOnly: true });
+    if (typeof found === 'number') return found;
+    return `${found.count} ${found.kvs.map(({ key }) => key.toString('latin1'))}`;
+  });
 }
 
 /** Returns whether a full scrub finds corruption. */
@@ -79,11 +102,14 @@ function isDamaged(store: Store): boolean {
   }
 }
 
-t.test('a scrub detects every bit flip in a key that makes a read miss', async (t) => {
+t.test('after a bit flip in a key, a read is right or fails, and a scrub agrees', async (t) => {
   const { directory, path } = await fill(t);
   const sound = readFileSync(path);
+  const intact = await openStore(createLmdbLocation(directory));
+  const answers = [0, 1, 2].map((first) => readAll(intact, first));
+  await intact.close();
   const random = createRandom(5);
-  let missedCount = 0;
+  let failedCount = 0;
   for (const { at, sizeBytes } of keysIn(sound)) {
     const rotten = Buffer.from(sound);
     const offset = at + random.below(sizeBytes);
@@ -91,16 +117,34 @@ t.test('a scrub detects every bit flip in a key that makes a read miss', async (
     writeFileSync(path, rotten);
     const store = await openStore(createLmdbLocation(directory)).catch(() => undefined);
     if (store === undefined) continue;
-    const missing = Array.from({ length: KEY_COUNT }, (_, count) => keyOf(count)).filter((key) =>
-      isMissing(store, key),
-    );
-    if (missing.length > 0) missedCount += 1;
-    if (missing.length > 0 && !isDamaged(store)) t.fail(`${missing} for the byte at ${offset}`);
-    if (missing.length === KEY_COUNT)
-      t.fail(`mistaken for an empty store after flipping the byte at ${offset}`);
+    const isScrubbed = isDamaged(store);
+    const first = random.below(answers.length);
+    const other = readAll(store, first).filter((each, slot) => each !== answers[first]![slot]);
+    const wrong = other.filter((each) => each !== ErrorCode.DataLoss);
+    if (wrong.length > 0) t.fail(`"${wrong[0]}" for the byte at ${offset}`);
+    if (other.length > 0) failedCount += 1;
+    if (other.length > 0 && !isScrubbed) t.fail(`a scrub misses the byte at ${offset}`);
     await store.close();
   }
-  t.ok(missedCount > 0, 'some flips make a read miss');
+  t.ok(failedCount > 0, 'some flips make a read fail');
+});
+
+t.test('a write that misses a corrupt key halts the store, and decides nothing', async (t) => {
+  const key = keyOf(7);
+  const isAbsent = compareOf(key, CompareTarget.Create, CompareResult.Equal, 0);
+  const writes: Record<string, (store: Store) => unknown> = {
+    put: (store) => store.put(putOf(key, 'again')),
+    delete: (store) => store.deleteRange(deleteOf(key)),
+    compare: (store) => store.txn(txnOf([isAbsent], [putOp('lock')])),
+  };
+  for (const [name, write] of Object.entries(writes)) {
+    const { directory, path } = await fill(t);
+    flipAll(path, Buffer.from(key), key.length - 1);
+    const store = await openStore(createLmdbLocation(directory));
+    t.throws(() => write(store), /is corrupt: checksum mismatch/, name);
+    t.ok(store.isHalted(), name);
+    await store.close();
+  }
 });
 
 t.test('a bit flip in a tree name or a Meta key fails the open', async (t) => {
