@@ -50,7 +50,7 @@ export type ServerConfig = ServerTuning &
     readonly etcdImport?: {
       readonly token: string;
       readonly walDir?: string | undefined;
-      /** Whether to keep sockets and symbolic links out of `dataDir`. */
+      /** Whether to keep sockets out of `dataDir`. */
       readonly hasOnlyRegularFiles?: boolean;
     };
     /** Whether the member keeps the cluster id from a restore, or from a force at a new address. */
@@ -123,8 +123,9 @@ export type ServerAddresses = {
   /**
    * Where the node accepts peers and native clients. With `advertised`, it listens at the address
    * that the member list has for it, and so follows `member update`; `tls` then applies to all
-   * peers. With URLs, each one's scheme decides, and the member publishes its advertised URLs. With
-   * an empty list it opens no port, and is reachable only within the process.
+   * peers. With URLs, each one's scheme decides, the member publishes its advertised URLs, and
+   * native clients must use the client URLs. With an empty list it opens no port, and is reachable
+   * only within the process.
    */
   readonly listenPeerUrls: readonly ServerUrl[] | 'advertised';
   readonly advertisePeerUrls: readonly [ServerUrl, ...ServerUrl[]];

@@ -18,7 +18,12 @@ import { createStateVersionMemory } from '../rpc/connections/state-version.ts';
 import { keepEnablingAuth } from './bootstrap/enable-auth.ts';
 import { announceMember, findIdentity } from './bootstrap/identity.ts';
 import { checkConfig } from './check-config.ts';
-import { createDataDir, markDataDir, prepareDataDir } from './etcd-import/data-dir.ts';
+import {
+  claimDataDir,
+  createDataDir,
+  markDataDir,
+  prepareDataDir,
+} from './etcd-import/data-dir.ts';
 import { reportStaleDatabase } from './etcd-import/stale-database.ts';
 import type { ServerLog } from './log/log.ts';
 import { type NodeStart, openNode } from './open-node.ts';
@@ -79,6 +84,7 @@ export async function startServer(given: ServerConfig, host: ServerHost): Promis
   const log = ownLog?.log ?? host.log ?? NO_LOG;
   for (const warning of warnings) log.warn(warning);
   host.onStarting?.(log, () => ownLog?.reopen());
+  claimDataDir(given, config.dataDir, log);
   const start: NodeStart = {
     config,
     identity,
@@ -165,7 +171,6 @@ async function intoRestoredCluster(start: NodeStart, clusterId: bigint): Promise
   const cluster = { ...identity.cluster, clusterId };
   return {
     ...start,
-    config: { ...config, forceNewCluster: undefined },
     identity: { ...identity, cluster },
   };
 }

@@ -22,7 +22,7 @@ export function runServer(
       if (line.isTty) line.show(`importing ${progressBar(doneBytes, sizeBytes)}`);
     },
     onImported: (path, revision) => {
-      line.show(`Imported ${path} at revision ${revision}; etcd's files are left unchanged`);
+      line.show(`Imported ${path} at revision ${revision}; etcd's files are kept`);
       line.end();
     },
     ...observer,

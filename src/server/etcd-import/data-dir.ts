@@ -10,10 +10,12 @@ import {
   checkAnchor,
   completeLayout,
   databaseOf,
+  dataDirAround,
   findOldNodeDir,
   isNodeDir,
   nodeDirOf,
-  updateDowngradeLink,
+  removeDowngradeLink,
+  shutOutEtcd,
   walDirOf,
 } from './layout.ts';
 
@@ -27,15 +29,21 @@ export async function prepareDataDir(
   config: ServerConfig,
   observer: StartObserver,
 ): Promise<ServerConfig> {
-  const { dataDir } = config;
-  const prepared = await findOrImport(config, observer);
-  if (prepared.dataDir !== nodeDirOf(dataDir)) return prepared;
-  try {
-    updateDowngradeLink(dataDir, config.etcdImport?.hasOnlyRegularFiles !== true);
-  } catch (cause) {
-    const what = `Warning: cannot update the link to member/kvorum in ${dataDir} (${cause})`;
-    observer.onNotice?.(`${what}. Run kvorum 0.2 only with --data-dir ${prepared.dataDir}.\n`);
+  const { dataDir, etcdImport } = config;
+  const nodeDir = findNodeDir(config);
+  const prepared = { ...config, dataDir: nodeDir };
+  const etcdDir = etcdDirOf(config, nodeDir);
+  if (etcdDir === undefined) return prepared;
+  const hasDatabase = existsSync(databaseOf(etcdDir));
+  if (isNodeDir(nodeDir)) {
+    if (hasDatabase) await (await import('./import-data-dir.ts')).checkOrigin(etcdDir, nodeDir);
+    return prepared;
   }
+  if (etcdImport === undefined) return prepared;
+  const { token, walDir = walDirOf(dataDir) } = etcdImport;
+  if (!hasDatabase && !hasFiles(walDir)) return prepared;
+  const { importDataDir } = await import('./import-data-dir.ts');
+  await importDataDir(config, { token, walDir }, observer);
   return prepared;
 }
 
@@ -59,22 +67,26 @@ export function createDataDir(nodeDir: string): void {
   }
 }
 
-async function findOrImport(config: ServerConfig, observer: StartObserver): Promise<ServerConfig> {
-  const { dataDir, etcdImport } = config;
-  const nodeDir = findNodeDir(config);
-  const prepared = { ...config, dataDir: nodeDir };
-  if (etcdImport === undefined) return prepared;
-  const { token, walDir = walDirOf(dataDir) } = etcdImport;
-  const hasDatabase = existsSync(databaseOf(dataDir));
-  if (isNodeDir(nodeDir)) {
-    if (hasDatabase) await (await import('./import-data-dir.ts')).checkOrigin(dataDir, nodeDir);
-    return prepared;
+/** Returns the directory that etcd would be started on, if the member has etcd's layout. */
+function etcdDirOf({ dataDir, etcdImport }: ServerConfig, nodeDir: string): string | undefined {
+  if (etcdImport !== undefined) return dataDir;
+  return isNodeDir(nodeDir) ? dataDirAround(nodeDir) : undefined;
+}
+
+/**
+ * Keeps etcd and copy jobs away from a directory in etcd's layout. Call it before the node in
+ * `nodeDir` can accept a write, but after all else that may fail, so that etcd can then resume.
+ */
+export function claimDataDir(config: ServerConfig, nodeDir: string, log: Log): void {
+  const etcdDir = etcdDirOf(config, nodeDir);
+  if (etcdDir === undefined) return;
+  try {
+    const path = shutOutEtcd(etcdDir);
+    if (path !== undefined) log.info("moved etcd's database aside", { path });
+    removeDowngradeLink(etcdDir);
+  } catch (cause) {
+    log.warn('cannot write to member/ in the data directory', { reason: String(cause) });
   }
-  if (!hasDatabase && !hasFiles(walDir)) return prepared;
-  const { importDataDir } = await import('./import-data-dir.ts');
-  const isImported = await importDataDir(config, { token, walDir }, observer);
-  // The import has already dropped the other members, so there is nothing left to force.
-  return isImported ? { ...prepared, forceNewCluster: undefined } : prepared;
 }
 
 /** Marks a data directory in etcd's layout as that of a member that has started in `nodeDir`. */

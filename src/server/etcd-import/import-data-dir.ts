@@ -3,8 +3,9 @@
  * its v2 keys. etcd's files are not modified, and the file `origin` in the node's directory records
  * the state of the database that was imported.
  *
- * etcd can therefore be started there again. If that happens, continuing from kvorum's state would
- * lose the writes made to etcd meanwhile, so the operator must choose which state to keep.
+ * etcd can run there again until the node first starts (layout.ts), or once an operator has put its
+ * database back. Continuing from kvorum's state would then lose the writes made to etcd meanwhile,
+ * so the operator must choose which state to keep.
  *
  * The WAL of a single-member cluster holds every acknowledged write. The members of a cluster that
  * etcd's tools have just restored all hold the same data. A member of any other cluster may lack
@@ -15,7 +16,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { EtcdAlarm, EtcdMeta } from '../../../include/etcd-files.ts';
-import { AlarmKind } from '../../../include/kvstore.ts';
+import { AlarmKind, type ByteMap } from '../../../include/kvstore.ts';
 import type { ClusterConfig, NodeId } from '../../../include/node.ts';
 import { KvorumError } from '../../../include/rpc.ts';
 import { type ServerConfig, ServerError } from '../../../include/server.ts';
@@ -27,6 +28,7 @@ import { withFile } from '../../etcd/file-source.ts';
 import { importEtcdFile } from '../../etcd/store/import.ts';
 import { importV2Keys } from '../../etcd/store/import-v2.ts';
 import { readV2Store } from '../../etcd/v2/read-store.ts';
+import type { EtcdV2Tree } from '../../etcd/v2/tree.ts';
 import { countMembers, type RestoredCluster, readRestoredCluster } from '../../etcd/wal/members.ts';
 import { entriesAfter } from '../../etcd/wal/read-log.ts';
 import { listSegments, readSegments } from '../../etcd/wal/segments.ts';
@@ -35,11 +37,8 @@ import { ORIGIN_NAME, restoreDirectory, restoredClusterId } from '../../node/sta
 import { newClusterOf } from '../discovery/new-cluster.ts';
 import type { StartObserver } from '../start-observer.ts';
 import { memberAddress } from '../urls.ts';
-import { databaseOf, memberDirOf, nodeDirOf } from './layout.ts';
+import { databaseOf, memberDirOf, nodeDirOf, snapAsideOf } from './layout.ts';
 import { alarmsAt, replay } from './replay.ts';
-
-const CORRUPT_WARNING =
-  'Warning: etcd had an active CORRUPT alarm, which is not carried over. Verify the data.\n';
 
 /** Metadata read from etcd's database before the import. */
 type DatabaseInfo = {
@@ -60,31 +59,30 @@ type NewCluster = {
 export type ImportSettings = { readonly token: string; readonly walDir: string };
 
 /**
- * Creates the node's data directory from etcd's files.
+ * Creates the node's data directory from etcd's files, unless etcd never completed a start.
  *
- * @returns false if there is nothing to import, because etcd never completed a start
  * @throws ServerError with the reason and an alternative if the import is not possible
  */
 export async function importDataDir(
   config: ServerConfig,
   settings: ImportSettings,
   observer: StartObserver,
-): Promise<boolean> {
+): Promise<void> {
   const { dataDir } = config;
   const { walDir } = settings;
   const path = databaseOf(dataDir);
   const hasWal = listSegments(walDir, 0).length > 0;
-  if (!hasWal && !existsSync(path)) return false;
+  if (!hasWal && !existsSync(path)) return;
+  if (!existsSync(path)) throw missingDatabaseError(dataDir);
   try {
     checkEtcdStopped(path);
     const database = await inspectDatabase(path);
-    if (!hasWal && database.meta.consistentIndex === 0) return false;
+    if (!hasWal && database.meta.consistentIndex === 0) return;
     if (!hasWal) {
       const remedy = 'set --wal-dir as for etcd, or restore the database with snapshot restore';
       throw new ServerError(`${walDir} holds no WAL for ${path}: ${remedy} --skip-hash-check`);
     }
     await importFiles(config, settings, database, observer);
-    return true;
   } catch (cause) {
     if (!(cause instanceof KvorumError)) throw cause;
     throw importError(dataDir, cause.message);
@@ -119,7 +117,7 @@ async function importFiles(
   const entries = entriesAfter(log, appliedIndex, lastIndex);
   const v2 = await readV2Store(dirname(path), walDir, lastIndex, meta.term === 0);
   let v2Warnings: readonly string[] = [];
-  let alarms = alarmsAt(log, meta.consistentIndex, database.alarms);
+  const alarms = alarmsAt(log, meta.consistentIndex, database.alarms);
   const { revision } = await restoreDirectory({
     dataDir: nodeDirOf(dataDir),
     nodeId,
@@ -133,14 +131,27 @@ async function importFiles(
       const map = await importEtcdFile(fill, path, to, (done, size) =>
         observer.onImportProgress?.(done, size),
       );
-      alarms = await replay(map, to, entries, alarms);
-      if (v2 !== undefined) v2Warnings = await importV2Keys(map, v2, createSystemClock().wallMs());
+      const active = await replay(map, to, entries, alarms);
+      if (active.some(({ kind }) => kind === AlarmKind.Corrupt)) throw corruptError(dataDir);
+      if (v2 !== undefined) v2Warnings = await importV2(config, map, v2);
       return map;
     },
   });
   observer.onImported?.(memberDirOf(dataDir), revision);
-  if (alarms.some(({ kind }) => kind === AlarmKind.Corrupt)) observer.onNotice?.(CORRUPT_WARNING);
   for (const warning of v2Warnings) observer.onNotice?.(`Warning: ${warning}\n`);
+}
+
+/** @returns warnings @throws ServerError if the member would serve the v2 API without some keys */
+async function importV2(
+  { dataDir, gateway }: ServerConfig,
+  map: ByteMap,
+  tree: EtcdV2Tree,
+): Promise<readonly string[]> {
+  const { omission, warnings } = await importV2Keys(map, tree, createSystemClock().wallMs());
+  if (omission === undefined) return warnings;
+  if (!gateway.hasV2) return [...warnings, `${omission.reason}. They remain in etcd's files.`];
+  const remedy = `${omission.remedy}, or start once without --enable-v2 to give them up`;
+  throw new ServerError(`cannot import the etcd data in ${dataDir}: ${omission.reason}; ${remedy}`);
 }
 
 /** Describes a cluster of this member alone. @param state identifies the imported state */
@@ -202,8 +213,6 @@ function inspectDatabase(path: string): Promise<DatabaseInfo> {
 
 /** Throws if etcd is running, which shows as a lock on its database in /proc/locks. */
 function checkEtcdStopped(path: string): void {
-  if (!existsSync(path))
-    throw new ServerError(`${path} does not exist: check that this is etcd's data directory`);
   const { ino, dev } = statSync(path);
   const hex = (number: number): string => number.toString(16).padStart(2, '0');
   const file = `${hex((dev >> 8) & 0xfff)}:${hex((dev & 0xff) | ((dev >> 12) & 0xfff00))}:${ino}`;
@@ -212,6 +221,24 @@ function checkEtcdStopped(path: string): void {
   if (lock === undefined) return;
   const pid = /WRITE +(-?\d+)/.exec(lock)?.[1];
   throw new ServerError(`etcd is running (process ${pid}) and holds ${path}: stop it first`);
+}
+
+function missingDatabaseError(dataDir: string): Error {
+  const path = databaseOf(dataDir);
+  const aside = snapAsideOf(dataDir);
+  if (!existsSync(aside))
+    return new ServerError(`${path} does not exist: check that this is etcd's data directory`);
+  const what = `kvorum has taken over ${dataDir}, but ${nodeDirOf(dataDir)} is missing`;
+  const again = `replace the file ${dirname(path)} with ${aside} to import etcd's old data again`;
+  const empty = `move ${memberDirOf(dataDir)} and any --wal-dir away to start empty`;
+  return new ServerError(`${what}: put it back, ${again}, or ${empty}`);
+}
+
+function corruptError(dataDir: string): Error {
+  const what = `cannot import the etcd data in ${dataDir}: it has an active CORRUPT alarm`;
+  const why = 'so it is corrupt, or a migration has fenced it and later writes are elsewhere';
+  const remedy = 'if the data is right, start etcd and run `etcdctl alarm disarm`';
+  return new ServerError(`${what}, ${why}; ${remedy}`);
 }
 
 function importError(dataDir: string, reason: string): Error {

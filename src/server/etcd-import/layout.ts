@@ -2,27 +2,37 @@
  * The data directory of `kvorum etcd`. Runbooks move, delete and replace etcd's subdirectory
  * `member/`, so that is where all state is stored:
  *
- *   member/kvorum/    the node's data directory
- *   member/snap/      etcd's database, if etcd has run here
- *   member/wal/       etcd's WAL, or else empty: RKE2 takes it as the sign of a started member
+ *   member/kvorum/        the node's data directory
+ *   member/snap           a text file in the place of etcd's directory
+ *   member/snap.etcd/     that directory, with etcd's database, if etcd has run here
+ *   member/wal/           etcd's WAL, or else empty: RKE2 takes it as the sign of a started member
+ *
+ * etcd exits if it cannot create `member/snap/`, before it reads its WAL, wherever that is. So the
+ * text file keeps etcd from serving old data or none, and a copy of `member/snap/db` fails.
  *
  * Releases before 0.3 stored the node's files in the data directory itself or, after an import, in
  * `kvorum/`. They stay there, so that a downgrade finds them. Two anchor files, one with them and
  * one in `member/`, reveal that `member/` has been removed or replaced.
  *
- * Release 0.2 does not look in `member/kvorum/`. It refuses to start on a `member/` without etcd's
- * database, but would import that database again and serve old data. While the database exists,
- * `kvorum` is therefore a symbolic link to `member/kvorum/`. Otherwise nothing is stored outside
- * `member/`, because some runbooks require an empty directory once that is gone.
+ * Otherwise nothing is stored outside `member/`, because some runbooks require an empty directory
+ * once that is gone.
  */
 
-import { existsSync, lstatSync, readlinkSync, symlinkSync, unlinkSync } from 'node:fs';
+import { existsSync, lstatSync, readlinkSync, renameSync, unlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { ServerError } from '../../../include/server.ts';
 import { syncDirectoryNow } from '../../base/sync-directory.ts';
 import { makeDirectory, writeFileAtomically } from '../../node/start/directory-files.ts';
 
 const ANCHOR_NAME = 'anchor';
+
+const SNAP_NAME = 'snap';
+const SNAP_ASIDE_NAME = 'snap.etcd';
+
+const SNAP_TEXT =
+  "kvorum keeps this member's data. This file stops etcd, which would serve old data or none.\n" +
+  'To back up, or to go back to etcd, run `etcdctl snapshot save`.\n' +
+  `If etcd has run here, its last database is in ${SNAP_ASIDE_NAME}/, and lacks later writes.\n`;
 
 /** Where release 0.2 stores an imported member. */
 const OLD_IMPORT_NAME = 'kvorum';
@@ -47,7 +57,12 @@ export function dataDirAround(nodeDir: string): string | undefined {
 
 /** Returns the path of etcd's database. */
 export function databaseOf(dataDir: string): string {
-  return join(memberDirOf(dataDir), 'snap', 'db');
+  return join(memberDirOf(dataDir), SNAP_NAME, 'db');
+}
+
+/** Returns where a takeover keeps etcd's `member/snap/`. */
+export function snapAsideOf(dataDir: string): string {
+  return join(memberDirOf(dataDir), SNAP_ASIDE_NAME);
 }
 
 /** Returns the default directory of etcd's WAL. */
@@ -66,20 +81,41 @@ export function findOldNodeDir(dataDir: string): string | undefined {
   return paths.find((path) => isNodeDir(path) && !isDowngradeLink(path));
 }
 
-/** Returns true if the path is the link that leads release 0.2 to the node's data directory. */
+/** Returns true if the path is the link to the node's data directory that releases to 0.9 made. */
 export function isDowngradeLink(path: string): boolean {
   const isLink = lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() === true;
   return isLink && readlinkSync(path) === LINK_TARGET;
 }
 
-/** Creates that link if etcd's database exists, or else removes it. @throws file system errors */
-export function updateDowngradeLink(dataDir: string, isAllowed: boolean): void {
+/** Removes that link. @throws file system errors */
+export function removeDowngradeLink(dataDir: string): void {
   const link = join(dataDir, OLD_IMPORT_NAME);
-  const isNeeded = isAllowed && existsSync(databaseOf(dataDir));
-  if (isNeeded === isDowngradeLink(link)) return;
-  if (isNeeded) symlinkSync(LINK_TARGET, link);
-  else unlinkSync(link);
+  if (!isDowngradeLink(link)) return;
+  unlinkSync(link);
   syncDirectoryNow(dataDir);
+}
+
+/**
+ * Moves etcd's `member/snap/` aside, and puts the text file in its place. After a crash between the
+ * two steps, the next call takes the second.
+ *
+ * @returns where etcd's directory is now, if this call has moved it
+ * @throws file system errors, NodeFault
+ */
+export function shutOutEtcd(dataDir: string): string | undefined {
+  const memberDir = memberDirOf(dataDir);
+  const snap = join(memberDir, SNAP_NAME);
+  const found = lstatSync(snap, { throwIfNoEntry: false });
+  if (found?.isFile() === true) return undefined;
+  makeDirectory(memberDir);
+  let aside: string | undefined;
+  if (found !== undefined) {
+    aside = snapAsideOf(dataDir);
+    for (let count = 2; existsSync(aside); count += 1) aside = `${snapAsideOf(dataDir)}-${count}`;
+    renameSync(snap, aside);
+  }
+  writeFileAtomically(memberDir, SNAP_NAME, SNAP_TEXT);
+  return aside;
 }
 
 /** Returns true if etcd or kvorum has stored a member here. */
@@ -91,12 +127,14 @@ export function hasMemberData(dataDir: string): boolean {
 /** Creates `member/`, and returns the node's data directory in it. @throws file system errors */
 export function createLayout(dataDir: string): string {
   makeDirectory(walDirOf(dataDir));
+  shutOutEtcd(dataDir);
   return nodeDirOf(dataDir);
 }
 
 /** Completes the layout once the member has started in `nodeDir`. @throws file system errors */
 export function completeLayout(dataDir: string, nodeDir: string): void {
-  if (createLayout(dataDir) === nodeDir || existsSync(join(nodeDir, ANCHOR_NAME))) return;
+  makeDirectory(walDirOf(dataDir));
+  if (nodeDirOf(dataDir) === nodeDir || existsSync(join(nodeDir, ANCHOR_NAME))) return;
   const text = 'kvorum uses this file to notice that member/ has been removed or replaced.\n';
   writeFileAtomically(memberDirOf(dataDir), ANCHOR_NAME, text);
   writeFileAtomically(nodeDir, ANCHOR_NAME, text);

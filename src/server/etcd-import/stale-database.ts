@@ -1,6 +1,6 @@
 /**
- * Reports etcd's database while it remains after a takeover. kvorum never writes to it, so a job
- * that copies it as a backup keeps succeeding, with old data.
+ * Reports etcd's database if a takeover could not move it aside, as when `member/snap/` is a mount
+ * point. kvorum never writes to it, so a job that copies it keeps succeeding, with old data.
  */
 
 import { existsSync } from 'node:fs';

@@ -3,7 +3,7 @@
  * etcd's tools accept. Clients must see no difference.
  */
 
-import { cp } from 'node:fs/promises';
+import { cp, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { createCluster, NodeProcess, runCommand } from '../../support/cluster/processes.ts';
@@ -162,7 +162,7 @@ async function takeOver(t: Test, { etcd, directory, data, answers }: History): P
     t.teardown(() => node.stop('SIGTERM'));
     await node.logged('gateway started');
     await node.untilTold(/^Imported .*\n/m);
-    t.match(node.errorOutput, /^Imported .*\/member at revision 13; etcd's files are left/m);
+    t.match(node.errorOutput, /^Imported .*\/member at revision 13; etcd's files are kept/m);
     return node;
   };
   const running = await runCommand(flagsFor(data));
@@ -184,6 +184,9 @@ async function takeOver(t: Test, { etcd, directory, data, answers }: History): P
   await second.stop('SIGTERM');
 
   // If etcd writes to the directory again, kvorum must not ignore that.
+  const snap = join(copy, 'member', 'snap');
+  await rm(snap);
+  await rename(`${snap}.etcd`, snap);
   const back = await startEtcdProcess(t, ['--data-dir', copy]);
   await run(back.endpoint, 'put a 5');
   await back.child.stop('SIGTERM');

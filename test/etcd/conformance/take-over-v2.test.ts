@@ -126,21 +126,33 @@ for (const [seed, name, snapshotCount] of [
   });
 }
 
-t.test(
-  'an imported TTL expires, and a path that is too long is reported',
-  needs('etcd'),
-  async (t) => {
-    const directory = temporaryDirectory(t);
-    const etcd = await startEtcdIn(t, directory);
-    await send(etcd.endpoint, 'PUT', `/v2/keys/${'x'.repeat(2_000)}?value=1`);
-    const { index } = await send(etcd.endpoint, 'PUT', '/v2/keys/brief?value=1&ttl=5');
-    await etcd.child.stop('SIGKILL');
-    const { endpoint, node } = await startAsEtcd(t, directory, ['--enable-v2']);
-    const event = await send(endpoint, 'GET', `/v2/keys/brief?wait=true&waitIndex=${index + 1}`);
-    t.match(event, { action: 'expire' });
-    t.match(node.errorOutput, /1 of etcd's v2 keys are not imported, because a path exceeds 1800/);
-  },
-);
+t.test('an imported TTL expires', needs('etcd'), async (t) => {
+  const directory = temporaryDirectory(t);
+  const etcd = await startEtcdIn(t, directory);
+  const { index } = await send(etcd.endpoint, 'PUT', '/v2/keys/brief?value=1&ttl=5');
+  await etcd.child.stop('SIGKILL');
+  const { endpoint } = await startAsEtcd(t, directory, ['--enable-v2']);
+  const event = await send(endpoint, 'GET', `/v2/keys/brief?wait=true&waitIndex=${index + 1}`);
+  t.match(event, { action: 'expire' });
+});
+
+/** Checks that keys are given up only by a start without the v2 API. Returns the next start. */
+async function giveUp(t: Test, directory: string, reason: RegExp) {
+  await t.rejects(startAsEtcd(t, directory, ['--enable-v2']), /start once without --enable-v2/);
+  t.strictSame(await readdir(join(directory, 'data', 'member')), ['snap', 'wal']);
+  const { node } = await startAsEtcd(t, directory);
+  await node.stop('SIGTERM');
+  t.match(node.errorOutput, reason);
+  return startAsEtcd(t, directory, ['--enable-v2']);
+}
+
+t.test('a path that is too long stops a takeover that serves v2', needs('etcd'), async (t) => {
+  const directory = temporaryDirectory(t);
+  const etcd = await startEtcdIn(t, directory);
+  await send(etcd.endpoint, 'PUT', `/v2/keys/${'x'.repeat(2_000)}?value=1`);
+  await etcd.child.stop('SIGKILL');
+  await giveUp(t, directory, /1 of etcd's v2 keys are left out, because a path exceeds 1800/);
+});
 
 t.test('keys that only v2 authentication protects are not exposed', needs('etcd'), async (t) => {
   const directory = temporaryDirectory(t);
@@ -149,7 +161,6 @@ t.test('keys that only v2 authentication protects are not exposed', needs('etcd'
   await send(etcd.endpoint, 'PUT', '/v2/auth/users/root', { user: 'root', password: 'word' });
   await send(etcd.endpoint, 'PUT', '/v2/auth/enable');
   await etcd.child.stop('SIGTERM');
-  const { endpoint, node } = await startAsEtcd(t, directory, ['--enable-v2']);
+  const { endpoint } = await giveUp(t, directory, /left out, because only v2 authentication/);
   t.match(await send(endpoint, 'GET', '/v2/keys/secret'), { errorCode: 100 });
-  t.match(node.errorOutput, /v2 keys are not imported, because only v2 authentication protects/);
 });

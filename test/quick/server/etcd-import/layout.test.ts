@@ -1,10 +1,14 @@
 /** A server finds its files in each layout, and never ignores a removed or replaced member/. */
 
-import { mkdirSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import t, { type Test } from 'tap';
 import { NO_LOG } from '../../../../include/log.ts';
-import { markDataDir, prepareDataDir } from '../../../../src/server/etcd-import/data-dir.ts';
+import {
+  claimDataDir,
+  markDataDir,
+  prepareDataDir,
+} from '../../../../src/server/etcd-import/data-dir.ts';
 import { configOf } from '../../../support/commands/etcd/config-of.ts';
 
 async function createDataDir(t: Test) {
@@ -17,6 +21,7 @@ async function createDataDir(t: Test) {
   /** Returns the node's directory, relative to the data directory. */
   const start = async (): Promise<string> => {
     const prepared = await prepareDataDir(config, {});
+    claimDataDir(config, prepared.dataDir, NO_LOG);
     markDataDir(config, prepared.dataDir, NO_LOG);
     return relative(dataDir, prepared.dataDir);
   };
@@ -32,6 +37,18 @@ t.test('a new member stores its files in member/, where any server finds them', 
   t.equal(await start(), 'member/kvorum', 'an empty member/wal is not taken for an etcd');
   addNode('member/kvorum');
   t.equal((await prepareDataDir(native, {})).dataDir, join(config.dataDir, 'member/kvorum'));
+});
+
+t.test('any server puts a file in the place of member/snap/', async (t) => {
+  const { config, addNode, remove } = await createDataDir(t);
+  const { etcdImport: _, ...native } = config;
+  const nodeDir = join(config.dataDir, 'member/kvorum');
+  addNode('member/kvorum');
+  for (const each of [config, native, { ...native, dataDir: nodeDir }]) {
+    claimDataDir(each, nodeDir, NO_LOG);
+    t.ok(statSync(join(config.dataDir, 'member/snap')).isFile());
+    remove('member/snap');
+  }
 });
 
 for (const old of ['', 'kvorum']) {
@@ -50,7 +67,7 @@ for (const old of ['', 'kvorum']) {
 }
 
 t.test(
-  'the link for release 0.2 is not taken for a member, and outlives no database',
+  'the link that earlier releases made is not taken for a member, and is removed',
   async (t) => {
     const { config, addNode, start, remove } = await createDataDir(t);
     const link = join(config.dataDir, 'kvorum');
