@@ -52,8 +52,11 @@ export type Mismatch = {
 /** A problem of a member, and what to do about it. Each is a sentence without its full stop. */
 export type Explanation = { readonly reason: string; readonly remedy: string };
 
-/** Evidence that an empty member's cluster has existed before. */
-export type FoundingObstacle = Explanation;
+/** Why an empty member must assume that its cluster has existed before. */
+export type FoundingObstacle = Explanation & {
+  /** The backup target could not be read, so a later attempt may remove the obstacle. */
+  readonly isUnchecked?: boolean;
+};
 
 /** The metric whose labels explain why a member does not serve yet. */
 export const WAIT_METRIC = 'kvorum_member_waiting_info';

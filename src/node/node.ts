@@ -12,7 +12,6 @@ import {
   APPEND_BYTES_MAX,
   type Configuration,
   ELECTION_MS,
-  FOUNDING_WAIT_MS,
   HEARTBEAT_MS,
   INFLIGHT_BYTES_MAX,
   INFLIGHT_MESSAGES_MAX,
@@ -24,7 +23,6 @@ import {
   UNCOMMITTED_BYTES_MAX,
 } from '../../include/node.ts';
 import { ErrorCode, KvorumError, PROTOCOL_VERSION, supports } from '../../include/rpc.ts';
-import { isMember } from '../base/configuration.ts';
 import { hasCode, messageOf } from '../base/errors.ts';
 import { detectMemoryBytes, memoryBudget } from '../base/memory.ts';
 import { anonymousBytes } from '../base/memory-use.ts';
@@ -36,6 +34,7 @@ import { openTcp } from '../rpc/connections/dial.ts';
 import { StateVersion } from '../rpc/connections/state-version.ts';
 import { createSystemDisk } from './disk/disk.ts';
 import { DiskSpace } from './disk/disk-space.ts';
+import { planFounding } from './founding.ts';
 import { handOver } from './handover.ts';
 import { MemoryPressure } from './maintenance/memory-pressure.ts';
 import { type LevelledLog, levelled } from './member/levelled-log.ts';
@@ -53,7 +52,7 @@ import {
 } from './options.ts';
 import { nodeOf } from './peers/nodes-conf.ts';
 import { recordOf, rosterOfNodes } from './peers/roster.ts';
-import { createRaft, lastIndex, type Raft } from './raft/raft.ts';
+import { createRaft, type Raft } from './raft/raft.ts';
 import { type Node, type StartRun, type StopOptions, startRestartable } from './restarts.ts';
 import { openDataDirectory } from './start/data-directory.ts';
 import { planRollback } from './start/incarnation.ts';
@@ -78,12 +77,8 @@ export async function startNode(
   if (options.place === undefined) nodeOf(options.cluster, options.id);
   const onFatal = once(options.onFatal);
   const log = levelled(options.log, options.clock.wallMs);
-  let next = { ...options, onFatal };
-  return startRestartable((restart) => {
-    const current = next;
-    next = { ...next, forcesNewCluster: false };
-    return startRun(current, machine, log, restart);
-  }, onFatal);
+  const each = { ...options, onFatal };
+  return startRestartable((restart) => startRun(each, machine, log, restart), onFatal);
 }
 
 async function startRun(
@@ -105,7 +100,7 @@ async function startRun(
   const discard = (reason: string): Promise<void> =>
     stop({ handsOver: false }, () => setAside(options, machine, directory, reason));
   const raft = createCore(options, storage, machine.random);
-  const peerWait = await peerWaitOf(options, raft);
+  const founding = await planFounding(options, raft);
   const place = listenAddressOf(options, raft.configuration);
   const network = createNetwork(options, machine, storage, place);
   const runtime = machine.measureRuntime();
@@ -126,7 +121,7 @@ async function startRun(
       ...(options.collectMetrics?.() ?? []),
     ],
     ...resourceMeters({ ...machine, disk }, storage, { ...options, raft, log }),
-    ...peerWait,
+    founding,
     onRemoved: (reason) => {
       if (stopped !== undefined) return;
       log.error('removed from the cluster', { dataDir: directory.path });
@@ -166,24 +161,6 @@ function discardHandlerOf(
     log.warn('giving up an unused cluster', { reason });
     onRestored(clusterId);
   };
-}
-
-/** Returns how long a member waits for its peers, if it is about to found a history. */
-async function peerWaitOf(
-  options: NodeOptions,
-  raft: Raft,
-): Promise<Pick<MemberOptions, 'peerWaitMs' | 'foundingObstacle'>> {
-  const isEmpty = lastIndex(raft) === 0 && isMember(raft.configuration, raft.id);
-  const isJustRestored = options.isAutoRestored && raft.configuration.incarnations === undefined;
-  const isFounding = isEmpty || isJustRestored || options.forcesNewCluster;
-  if (!hasIncarnations(options) || !isFounding) return {};
-  const mayFound = isEmpty && raft.claim?.isRejoining !== true;
-  const obstacle = mayFound ? await options.findFoundingObstacle?.() : undefined;
-  if (obstacle !== undefined) {
-    options.log.warn('not founding a new cluster', obstacle);
-    return { peerWaitMs: Number.POSITIVE_INFINITY, foundingObstacle: obstacle };
-  }
-  return { peerWaitMs: options.isStandalone ? 0 : (options.foundingWaitMs ?? FOUNDING_WAIT_MS) };
 }
 
 /**

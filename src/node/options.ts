@@ -37,9 +37,12 @@ export type NodeOptions = Pick<NetworkOptions, 'tls' | 'secret' | 'limits' | 'li
   /** The peer address to use if the configuration in the log has none. Overrides nodes.conf. */
   readonly place?: MemberAddress;
   readonly dataDir: string;
-  /** Continue as a single-member cluster because the other members are lost. Default: false. */
+  /**
+   * Continue as a single-member cluster because the other members are lost. It acts once
+   * (start/forced-start.ts). Default: false.
+   */
   readonly forcesNewCluster?: boolean;
-  /** With `forcesNewCluster`: adds this to the revision and compacts up to it; 0 if left out. */
+  /** With `forcesNewCluster`: BUMP_BY_CLOCK, or an amount to add and compact up to. Default: 0. */
   readonly bumpRevision?: number;
   /** With `forcesNewCluster`: also forces a directory that is known to lack entries. */
   readonly acceptsDataLoss?: boolean;
@@ -51,6 +54,11 @@ export type NodeOptions = Pick<NetworkOptions, 'tls' | 'secret' | 'limits' | 'li
   readonly createsRoot?: boolean | undefined;
   /** Called if the member is empty and may found a cluster. With an obstacle, it only joins one. */
   readonly findFoundingObstacle?: (() => Promise<FoundingObstacle | undefined>) | undefined;
+  /**
+   * An empty member founds a cluster only when every listed member has answered, unless all share
+   * one host. Default: false, a majority suffices. An automatic restore always waits for all.
+   */
+  readonly awaitsAllFounders?: boolean | undefined;
   /** Milliseconds that an empty or forced member waits for peers. Default: FOUNDING_WAIT_MS. */
   readonly foundingWaitMs?: number | undefined;
   /** No peer can ever reach this node, so it waits for none and is never behind. */

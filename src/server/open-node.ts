@@ -32,7 +32,7 @@ export type NodeStart = {
   readonly secret: string;
   readonly dial: OpenStream | undefined;
   readonly trimAllocator?: NodeOptions['trimAllocator'];
-  /** The path of etcd's database, if a takeover has left it behind. */
+  /** The path of etcd's database, if it could not be moved aside. */
   readonly staleDatabase?: string | undefined;
   readonly onFatal: (cause: unknown) => void;
 };
@@ -125,6 +125,8 @@ function nodeOptions(start: NodeStart): Omit<NodeOptions, 'clock'> {
     // Without a port, no peer could dial it.
     isStandalone: !listens,
     createsRoot: start.rootLogin !== undefined,
+    // `kvorum etcd` bootstraps with a majority, because etcd's launchers rely on that.
+    awaitsAllFounders: config.etcdImport === undefined,
     foundingWaitMs: config.foundingWaitMs,
     heartbeatMs: config.heartbeatMs,
     electionMs: config.electionMs,
@@ -151,19 +153,13 @@ function nodeOptions(start: NodeStart): Omit<NodeOptions, 'clock'> {
 }
 
 /** Returns the options by which a member's backups decide whether it may found a cluster. */
-async function recoveryOptions({
-  config,
-  identity,
-  log,
-}: NodeStart): Promise<Partial<NodeOptions>> {
+async function recoveryOptions({ config, identity }: NodeStart): Promise<Partial<NodeOptions>> {
   if (config.backup === undefined) return {};
   const { isAutoRestored } = await import('../node/start/restore.ts');
   const { findFoundingObstacle } = await import('./bootstrap/founding.ts');
-  const onUnchecked = (reason: string): void => log.warn('backup target not checked', { reason });
   return {
     isAutoRestored: isAutoRestored(config.dataDir),
-    findFoundingObstacle: () =>
-      findFoundingObstacle(config.backup, identity.cluster.clusterId, onUnchecked),
+    findFoundingObstacle: () => findFoundingObstacle(config.backup, identity.cluster.clusterId),
   };
 }
 

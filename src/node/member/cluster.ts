@@ -1,5 +1,6 @@
 /** The part of a member that knows the other members, and its own standing among them. */
 
+import type { NodeId } from '../../../include/node.ts';
 import type { MemberMaintenance } from '../maintenance/maintenance.ts';
 import { LeaderPriority } from '../membership/leader-priority.ts';
 import { LeaderTransfers } from '../membership/leader-transfers.ts';
@@ -38,12 +39,13 @@ export function createCluster(
 ): Cluster {
   const { options, schedulePump, redirect, header } = loop;
   const { raft, store, clock, log, metrics, transport, directory, random, roster } = options;
-  const { peerWaitMs, isStandalone, createsRoot, onRemoved, onDiscard, onFatal } = options;
+  const { isStandalone, createsRoot, onRemoved, onDiscard, onFatal } = options;
   const transfers = new LeaderTransfers({ raft, clock, redirect, header });
   const { successors } = health.fitness;
   const priority = new LeaderPriority({ raft, clock, log, metrics, transport, successors });
   const learnerLag = new LearnerLag(raft);
-  const firstElection = new FirstElection({ raft, transport, clock, peerWaitMs, schedulePump });
+  const hasUnusedRestore = (peer: NodeId): boolean => incarnationGuard.hasUnusedRestore(peer);
+  const firstElection = new FirstElection({ ...options, hasUnusedRestore, schedulePump });
   const membership = new Membership({
     raft,
     clock,
@@ -96,8 +98,7 @@ export function createCluster(
     roster,
     random,
   });
-  const { foundingObstacle } = options;
-  const waits = createWaits({ ...common, standing, foundingObstacle, fitness: health.fitness });
+  const waits = createWaits({ ...common, standing, firstElection, fitness: health.fitness });
   const leadership = { membership, transfers, priority, learnerLag, firstElection };
   return { ...leadership, standing, mismatch, foreignNodes, incarnationGuard, admission, waits };
 }

@@ -2,12 +2,7 @@
 
 import type { Limits } from '../../../include/limits.ts';
 import type { MetricFamily } from '../../../include/metrics.ts';
-import type {
-  FoundingObstacle,
-  LogRetention,
-  MaintenanceSettings,
-  Roster,
-} from '../../../include/node.ts';
+import type { LogRetention, MaintenanceSettings, Roster } from '../../../include/node.ts';
 import type { ReplyHeader } from '../../../include/rpc.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { Random } from '../../base/random.ts';
@@ -16,6 +11,7 @@ import type { StateVersion } from '../../rpc/connections/state-version.ts';
 import type { DiskSpace } from '../disk/disk-space.ts';
 import type { MemoryPressure } from '../maintenance/memory-pressure.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
+import type { Founding } from '../peers/first-election.ts';
 import type { Transport } from '../peers/transport.ts';
 import type * as core from '../raft/raft.ts';
 import type { Responder } from '../respond/responder.ts';
@@ -64,10 +60,8 @@ export type MemberOptions = {
   readonly logKept: LogRetention;
   /** Replaces both FLUSH_BUDGET_BYTES_MIN and FLUSH_BUDGET_BYTES_START. */
   readonly flushBudgetBytesMin?: number | undefined;
-  /** Milliseconds that a founding member waits for its peers, or Infinity; else undefined. */
-  readonly peerWaitMs?: number | undefined;
-  /** Why that wait has no end. */
-  readonly foundingObstacle?: FoundingObstacle | undefined;
+  /** Set if the member is about to found a history. */
+  readonly founding?: Founding | undefined;
   /** No peer can reach this member, so none can hold data that it lacks. */
   readonly isStandalone?: boolean | undefined;
   /** The member was removed, or superseded for a reason, and must stop. May be repeated. */

@@ -74,3 +74,10 @@ export function wasRemoved({ roster }: Configuration, id: NodeId): boolean {
   if (roster === undefined || id >= roster.nextId) return false;
   return recordOf(roster, id) === undefined;
 }
+
+/** Returns whether all members have one address. Of the loopback addresses, only the usual do. */
+export function shareHost(members: readonly { readonly address: string }[]): boolean {
+  const localHost = /^(localhost|127\.0\.0\.1|::1|unix:.*)$/;
+  const hosts = members.map(({ address }) => address.toLowerCase().replace(localHost, ''));
+  return new Set(hosts).size <= 1;
+}

@@ -43,6 +43,7 @@ import {
   arePositionsComparable,
   type FullIntroduction,
   introductionTo,
+  isUnusedRestore,
   NOT_INTRODUCED,
   revealsReplacement,
   shareHistory,
@@ -87,6 +88,8 @@ type KnownPeer = FullIntroduction & { readonly hasStartedEmpty: boolean };
 export class IncarnationGuard {
   readonly #options: IncarnationGuardOptions;
   readonly #peers: Map<NodeId, KnownPeer> = new Map();
+  /** The peers for which hasUnusedRestore holds. */
+  readonly #unusedRestores: Set<NodeId> = new Set();
   /** The history last announced to the peers. */
   #history = NO_INCARNATION;
   /** The state that was last logged. Only logging depends on this field and the next two. */
@@ -124,6 +127,14 @@ export class IncarnationGuard {
   /** Returns whether a peer's current directory had no data when this member first met it. */
   hasStartedEmpty(peer: NodeId): boolean {
     return this.#peers.get(peer)?.hasStartedEmpty ?? false;
+  }
+
+  /**
+   * Returns whether a peer has answered with another restore that holds nothing later than this
+   * member's. Neither gives way before one has a leader, so they must not wait for each other.
+   */
+  hasUnusedRestore(peer: NodeId): boolean {
+    return this.#unusedRestores.has(peer);
   }
 
   /**
@@ -226,6 +237,8 @@ export class IncarnationGuard {
     const theirs = withEvidence(sent, true);
     const own = this.introduce(peer);
     const contact = { peer, isDialled, address, isIdConfirmed: false };
+    if (isDialled && isUnusedRestore(own, theirs)) this.#unusedRestores.add(peer);
+    else if (isDialled) this.#unusedRestores.delete(peer);
     if (areForeign(own, theirs) || isMistakenRestore(this.#host, own, theirs))
       meetForeignNode(this.#host, own, theirs, contact);
     else if (!wasRemoved(raft.configuration, peer)) this.#checkPosition(peer, own, theirs);

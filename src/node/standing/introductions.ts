@@ -104,6 +104,16 @@ export function areOfDifferentClusters(
   return a !== undefined && b !== undefined && a.clusterId !== b.clusterId;
 }
 
+/**
+ * Returns whether a peer was restored for the same member list under another cluster id, has not
+ * become a cluster, and has no later entry than this member.
+ */
+export function isUnusedRestore(own: FullIntroduction, peer: FullIntroduction): boolean {
+  if (!areOfDifferentClusters(own, peer) || own.ids?.bornId !== peer.ids?.bornId) return false;
+  const hasHistory = peer.cluster !== NO_INCARNATION || peer.isUpgraded;
+  return !hasHistory && peer.evidence.commitIndex <= own.evidence.commitIndex;
+}
+
 /** Returns whether two members show the same history number. */
 export function shareHistory(a: Introduction, b: Introduction): boolean {
   return a.cluster !== NO_INCARNATION && a.cluster === b.cluster;

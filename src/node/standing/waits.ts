@@ -8,6 +8,7 @@ import type { MetricFamily } from '../../../include/metrics.ts';
 import { type Explanation, NO_NODE, WAIT_METRIC } from '../../../include/node.ts';
 import { gauge } from '../../base/metrics.ts';
 import { CORRUPT_WAIT_REMEDY, type Fitness } from '../maintenance/fitness.ts';
+import type { FirstElection } from '../peers/first-election.ts';
 import type { Transport } from '../peers/transport.ts';
 import { isMajorityIn } from '../raft/quorum.ts';
 import * as core from '../raft/raft.ts';
@@ -59,15 +60,14 @@ export const WAITS = {
   },
 } as const satisfies Readonly<Record<string, Explanation>>;
 
-/** A reason to wait. The text for `backup` varies, and comes from `foundingObstacle`. */
-type Wait = Explanation & { readonly kind: keyof typeof WAITS | 'backup' };
+/** A reason to wait. The texts for `backup` and `members` vary, and come from FirstElection. */
+type Wait = Explanation & { readonly kind: keyof typeof WAITS | 'backup' | 'members' };
 
 /** What decides whether a member waits. */
 type WaitFacts = {
   readonly raft: core.Raft;
   readonly standing: Pick<Standing, 'conflict' | 'isBehind' | 'own'>;
-  /** Set if this empty member must not bootstrap, because the backup target holds its data. */
-  readonly foundingObstacle: Explanation | undefined;
+  readonly firstElection: Pick<FirstElection, 'obstacle' | 'silence'>;
   readonly fitness: Pick<Fitness, 'isBarred'>;
   readonly transport: Pick<Transport, 'peers'>;
 };
@@ -89,7 +89,7 @@ export function createWaits(facts: WaitFacts): Waits {
  * first reason that applies is reported. The flags of `raft` are defined in raft/state.ts.
  */
 function waitOf(facts: WaitFacts): Wait | undefined {
-  const { raft, standing, foundingObstacle, fitness, transport } = facts;
+  const { raft, standing, firstElection, fitness, transport } = facts;
   const wait = (kind: keyof typeof WAITS): Wait => ({ kind, ...WAITS[kind] });
   if (standing.conflict !== undefined) return undefined;
   // Checked first, with or without a leader: only this tells diagnose that the logs have forked.
@@ -100,7 +100,9 @@ function waitOf(facts: WaitFacts): Wait | undefined {
   // remedy says how to allow a new cluster. That would be harmful here, because a peer has data.
   if (standing.own.isRejoining || !core.isSelfAdmitted(raft)) return wait('readmission');
   if (raft.isAwaitingPeers) {
-    return foundingObstacle ? { kind: 'backup', ...foundingObstacle } : wait('founding');
+    const { obstacle, silence } = firstElection;
+    if (obstacle) return { kind: 'backup', reason: obstacle.reason, remedy: obstacle.remedy };
+    return silence ? { kind: 'members', ...silence } : wait('founding');
   }
   if (fitness.isBarred()) return wait('corrupt');
   const online = [

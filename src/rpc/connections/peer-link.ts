@@ -15,12 +15,7 @@
 import { LIMITS, type Limits } from '../../../include/limits.ts';
 import type { Log } from '../../../include/log.ts';
 import { ROUND_TRIP_SECONDS_BOUNDS } from '../../../include/metrics.ts';
-import {
-  type CoreMessage,
-  type Introduction,
-  NO_INCARNATION,
-  type NodeId,
-} from '../../../include/node.ts';
+import type { CoreMessage, Introduction, NodeId } from '../../../include/node.ts';
 import {
   CloseReason,
   ConnectionRole,
@@ -322,14 +317,10 @@ export class PeerLink {
     this.#connection = connection;
   }
 
-  /**
-   * Returns the cluster id that a wiped member of this restored cluster would compute. A restored
-   * member without a history may still have members of the old cluster around it.
-   */
+  /** Returns the cluster id that a wiped member of this restored cluster would compute. */
   #bornId(): bigint | undefined {
     const { introducer, peerId } = this.#options;
-    const own = introducer?.introduce(peerId);
-    return (own?.cluster !== NO_INCARNATION && own?.ids?.bornId) || undefined;
+    return introducer?.introduce(peerId).ids?.bornId || undefined;
   }
 
   #onHello(connection: Connection, { introduction, version, clusterId }: Hello): void {

@@ -1,4 +1,4 @@
-/** Keeps an empty member from founding a cluster whose data the backup target holds. */
+/** Keeps an empty member from founding a cluster whose data the backup target may hold. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type BackupConfig, BackupError } from '../../../include/backup.ts';
@@ -9,23 +9,25 @@ import { openTarget } from '../../backup/target/open-target.ts';
 import type { Target } from '../../backup/target/target.ts';
 import { requestEach } from '../../base/request-each.ts';
 
-/** Milliseconds that the target has to respond. One that does not never blocks a cluster. */
+/** Milliseconds that the target has to respond. It is then asked again. */
 const CHECK_MS_MAX = 5_000;
 
 const REMEDY =
   'start the members that have the data; or restore the backup into empty data directories; or, ' +
   'to give that data up, start with --backup-allow-new-cluster';
 
+const UNCHECKED_REMEDY =
+  'make the backup target readable; or, if the cluster is new, start with ' +
+  '--backup-allow-new-cluster';
+
 /**
- * Looks for the backups of a cluster.
+ * Looks for the backups of a cluster. A target that cannot be read is an obstacle too.
  *
  * @param clusterId the id that the member list implies; undefined if any cluster counts
- * @param onUnchecked receives the reason if the target cannot be read
  */
 export async function findFoundingObstacle(
   backup: BackupConfig | undefined,
   clusterId: bigint | undefined,
-  onUnchecked: (reason: string) => void,
 ): Promise<FoundingObstacle | undefined> {
   if (backup === undefined || backup.allowsNewCluster) return undefined;
   const ended = new AbortController();
@@ -41,8 +43,8 @@ export async function findFoundingObstacle(
     return { reason: `${url} holds this cluster's data, in timeline ${timeline}`, remedy: REMEDY };
   } catch (cause) {
     if (!(cause instanceof BackupError)) throw cause;
-    onUnchecked(cause.message);
-    return undefined;
+    const what = "the backup target may hold this cluster's data, and cannot be read";
+    return { reason: `${what}: ${cause.message}`, remedy: UNCHECKED_REMEDY, isUnchecked: true };
   } finally {
     ended.abort();
     target?.close();

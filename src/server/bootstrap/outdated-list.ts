@@ -1,6 +1,6 @@
 /**
  * Reports a bootstrap list that its cluster has outgrown. Members with empty disks found a cluster
- * from that list, which takes only a majority of the list. If the cluster tolerates the loss of
+ * from that list, which takes all or a majority of it. If the cluster tolerates the loss of
  * that many voters, such a loss leaves a second cluster beside it.
  */
 
@@ -14,7 +14,7 @@ import {
 } from '../../../include/node.ts';
 import type { Bootstrap } from '../../../include/server.ts';
 import { gauge } from '../../base/metrics.ts';
-import { isAt } from '../../node/peers/roster.ts';
+import { isAt, shareHost } from '../../node/peers/roster.ts';
 
 /** By the kind of bootstrap. The other kinds found no cluster from a list of their own. */
 const REMEDIES = {
@@ -32,21 +32,27 @@ export function checkBootstrapList(
 ): Explanation | undefined {
   if (bootstrap.kind !== 'listed' && bootstrap.kind !== 'new') return undefined;
   const current = roster?.members.filter(({ id }) => voters.includes(id)) ?? [];
-  const reason = describeOutgrown(bootstrap.cluster.nodes, current);
+  const { nodes } = bootstrap.cluster;
+  const reason = describeOutgrown(nodes, current, bootstrap.kind === 'listed' && !shareHost(nodes));
   if (reason === undefined) return undefined;
   return { reason, remedy: `${REMEDIES[bootstrap.kind]}. ${TRADE_OFF}` };
 }
 
-/** Describes how a minority of the voters could bootstrap a cluster from a list, if it could. */
+/**
+ * Describes how a minority of the voters could bootstrap a cluster from a list, if it could.
+ *
+ * @param awaitsAll a bootstrap takes every listed member, and not only a majority
+ */
 export function describeOutgrown(
   nodes: readonly NodeConfig[],
   voters: readonly MemberRecord[],
+  awaitsAll = false,
 ): string | undefined {
   const listed = nodes.filter(({ role }) => role === 'voter');
   const remaining = listed.filter((node) =>
     voters.some((voter) => voter.id === node.id || isAt(voter, node)),
   );
-  const needed = Math.floor(listed.length / 2) + 1;
+  const needed = awaitsAll ? listed.length : Math.floor(listed.length / 2) + 1;
   const tolerated = Math.floor((voters.length - 1) / 2);
   if (needed > Math.min(tolerated, remaining.length)) return undefined;
   const founders =

@@ -45,9 +45,7 @@ export async function findReplicaIdentity(
       // Read last, because a peer may have dialled during the probes.
       probed.unshift(readProbeResponse(own, respond(port.observations())));
       const isVacant = bootstrap.ordinal === 0 && probed.every(({ state }) => state === 'vacant');
-      const outcome = isVacant
-        ? await findBackups(config, onNotice)
-        : await tryJoin(config, probed, port);
+      const outcome = isVacant ? await findBackups(config) : await tryJoin(config, probed, port);
       if (outcome === undefined) {
         onNotice?.('No replica has data: founding a new cluster\n');
         return founderOf(config);
@@ -71,15 +69,10 @@ export async function findReplicaIdentity(
  * Returns why a backup keeps the replicas from founding a cluster, if it does. Their cluster ids
  * are random, so every timeline counts.
  */
-async function findBackups(
-  { backup }: ServerConfig,
-  onNotice: StartObserver['onNotice'],
-): Promise<string | undefined> {
+async function findBackups({ backup }: ServerConfig): Promise<string | undefined> {
   if (backup === undefined || backup.restoresAtFirstStart) return undefined;
   const { findFoundingObstacle } = await import('./founding.ts');
-  const obstacle = await findFoundingObstacle(backup, undefined, (reason) =>
-    onNotice?.(`The backup target was not checked: ${reason}\n`),
-  );
+  const obstacle = await findFoundingObstacle(backup, undefined);
   return obstacle && `no replica has data, but ${obstacle.reason}: ${obstacle.remedy}`;
 }
 

@@ -18,6 +18,7 @@ const SEEDS = 200;
 /** Events, other than the accidents themselves, that must occur in at least one of the seeds. */
 const EXPECTED_EVENTS = [
   ...['history founded', 'history restored', 'history forced', 'member joins a forced one'],
+  'history begins after all have answered',
   ...['member joins', 'member removed', 'upgrade', 'volume returns'],
   ...['learner joins', 'member joins a copy', 'forgotten machine returns', 'automatic restore'],
   ...[

@@ -1,6 +1,7 @@
 /** When the members of a starting cluster begin to campaign. */
 
 import t from 'tap';
+import { NO_LOG } from '../../../../include/log.ts';
 import type { PeerStatus } from '../../../../include/node.ts';
 import { MessageType, Role } from '../../../../include/node.ts';
 import { emptyMessage } from '../../../../src/base/raft-message.ts';
@@ -16,7 +17,7 @@ const SETTINGS = { ...DEFAULT_SETTINGS, electionTicks: 100, lostLeaderStaggerTic
 const VOTERS = [1, 2, 3];
 
 /** Creates a newly started member, with the set of peers that it can reach. */
-function start(id: number, peerWaitMs?: number) {
+function start(id: number, peerWaitMs?: number, silenceRemedy?: string) {
   const configuration = { voters: VOTERS, outgoing: [], learners: [] };
   const { raft } = memberOf(createCluster(configuration, SETTINGS), id);
   let online: number[] = [];
@@ -37,7 +38,10 @@ function start(id: number, peerWaitMs?: number) {
     raft,
     transport,
     clock: { after },
-    peerWaitMs,
+    log: NO_LOG,
+    founding: peerWaitMs === undefined ? undefined : { waitMs: peerWaitMs, silenceRemedy },
+    hasUnusedRestore: () => false,
+    onFatal: t.error,
     schedulePump,
   });
   election.start();
@@ -45,7 +49,7 @@ function start(id: number, peerWaitMs?: number) {
     online = ids;
     election.trigger();
   };
-  return { raft, reach, timers };
+  return { raft, reach, timers, election };
 }
 
 /** Returns the number of ticks until the member campaigns. */
@@ -89,4 +93,22 @@ t.test('an empty member waits for unknown peers, even if all known ones are ther
   t.match(timers, [{ delayMs: 1_250 }]);
   timers[0]!.fire();
   t.equal(ticksToCampaign(raft), 1);
+});
+
+t.test('a member that awaits all peers campaigns once they are online together', async (t) => {
+  const { raft, reach, timers, election } = start(1, 1_250, 'start it');
+  reach(3);
+  timers[0]!.fire();
+  reach(2);
+  t.ok(raft.isAwaitingPeers);
+  t.match(election.silence, { reason: /from node 3 \(:1\),/, remedy: 'start it' });
+  reach(2, 3);
+  t.equal(ticksToCampaign(raft), 1);
+});
+
+t.test('a leader ends the wait for a silent peer', async (t) => {
+  const { raft, reach } = start(1, 1_250, 'start it');
+  step(raft, emptyMessage(MessageType.Heartbeat, 2, 1, 1));
+  reach(2);
+  t.notOk(raft.isAwaitingPeers);
 });

@@ -12,8 +12,8 @@ function listOf(ids: string): ClusterConfig {
   return parseNodesConf('', [...ids].map((id) => `${id} host-${id} 7001`).join('\n'));
 }
 
-function check(listed: string, voters: string) {
-  const bootstrap = { kind: 'new', cluster: listOf(listed), id: 0 } as const;
+function check(listed: string, voters: string, kind: 'new' | 'listed' = 'new') {
+  const bootstrap = { kind, cluster: listOf(listed), id: 0 } as const;
   return checkBootstrapList(bootstrap, firstConfiguration(listOf(voters).nodes));
 }
 
@@ -25,6 +25,12 @@ t.test('a list is reported only if a tolerated loss is a majority of it', async 
     t.equal(check('012', voters), undefined, voters);
   }
   t.equal(check('0', '01'), undefined);
+});
+
+t.test('a nodes.conf of several hosts is reported only if all of it may be lost', async (t) => {
+  t.equal(check('012', '01234', 'listed'), undefined);
+  t.match(check('012', '0123456', 'listed'), { reason: /7 voters, so 3 of them/ });
+  t.match(check('0', '012', 'listed'), { reason: /with an empty disk it/ });
 });
 
 t.test('diagnose starts no member from an outgrown list', async (t) => {

@@ -62,7 +62,10 @@ export type RunObserver = {
 export type MachineOptions = {
   readonly site: Environment;
   readonly observer: RunObserver;
-  readonly settings: Pick<NodeOptions, 'heartbeatMs' | 'electionMs' | 'logKept' | 'foundingWaitMs'>;
+  readonly settings: Pick<
+    NodeOptions,
+    'heartbeatMs' | 'electionMs' | 'logKept' | 'foundingWaitMs' | 'awaitsAllFounders'
+  >;
   readonly mutationHooks: MutationHooks;
 };
 

@@ -48,6 +48,23 @@ function withoutClaims(autoRestores: boolean): RecoveryOptions {
   };
 }
 
+/** Returns a run in which founders are wiped, and a listed member's silence counts for nothing. */
+function withoutSilence(autoRestores: boolean): RecoveryOptions {
+  return {
+    isAdvised: false,
+    variant: {
+      opening: 'minority wiped in an outgrown cluster',
+      autoRestores,
+      awaitsAllFounders: true,
+    },
+    mutationHooks: {
+      started: ({ member }) => {
+        Object.defineProperty(member.cluster.firstElection, 'silence', { value: undefined });
+      },
+    },
+  };
+}
+
 /** The mutations, keyed by a description of the bug. */
 export const RECOVERY_MUTATIONS: ReadonlyMap<string, RecoveryOptions> = new Map<
   string,
@@ -89,6 +106,8 @@ export const RECOVERY_MUTATIONS: ReadonlyMap<string, RecoveryOptions> = new Map<
     'rule 2: an empty member founds a cluster without waiting for its peers',
     { accidents: ['wipe'], settings: { foundingWaitMs: 0 } },
   ],
+  ['rule 2: empty members found a cluster without a listed member', withoutSilence(false)],
+  ['rule 2: an automatic restore serves without a listed member', withoutSilence(true)],
   [
     'rule 2: a member that is behind answers serializable reads',
     {

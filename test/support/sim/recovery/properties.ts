@@ -9,6 +9,7 @@ export const Property = {
   Progress: 'a majority of intact, connected directories makes progress',
   NoFork: 'a history keeps its committed entries',
   Founding: 'empty members do not found a cluster beside a reachable survivor',
+  AllFounders: 'members that await all listed ones begin no history while one of those has data',
   Agreement: 'members of one history agree at the same index',
   NoEmptyReads: 'a member that lost its directory does not serve an empty store',
   OneLog: 'an incarnation names one log and store',
@@ -29,7 +30,8 @@ export const Property = {
 
 /** The items of the manual's list of cases that cannot be detected. */
 export const UndetectableCase = {
-  Unwitnessed: 'undetectable: empty members found a cluster before any survivor reaches them',
+  Unwitnessed:
+    'undetectable: empty members found a cluster before an unawaited survivor reaches them',
   RolledBack: 'undetectable: a rolled-back directory votes before a better witness reaches it',
   OldRelease: 'undetectable: a directory is lost before an upgrade from 0.2 is complete',
   TakenOver: 'undetectable: an empty member joins a copy that lists its address',

@@ -18,10 +18,11 @@ import {
   type State,
   stateAt,
 } from './histories.ts';
-import type { Run } from './machine.ts';
+import type { Machine, Run } from './machine.ts';
 import { Property, UndetectableCase } from './properties.ts';
 import type { Site } from './site.ts';
 import { Excuses, isOldRelease, isTakenOver } from './undetectable.ts';
+import type { Volume } from './volume.ts';
 
 /** A member's leader in one term. */
 type Leadership = {
@@ -30,6 +31,9 @@ type Leadership = {
   readonly term: number;
   readonly history: History;
 };
+
+/** A volume with data, and the machine on which it is mounted. */
+type Survivor = { readonly machine: Machine; readonly volume: Volume; readonly history: History };
 
 /** Applied entries between two comparisons of store hashes. */
 const HASH_ENTRIES = 16;
@@ -43,6 +47,8 @@ export class Tracker {
   readonly #leaders: WeakMap<Member, Leadership> = new WeakMap();
   /** The processes that started on a directory that had never had a leader. */
   readonly #emptyRuns: WeakSet<Run> = new WeakSet();
+  /** For each process, the other machines that had data when it started. */
+  readonly #survivors: WeakMap<Run, readonly Survivor[]> = new WeakMap();
   /** The states of the snapshots that members have sent, by `describe`. */
   readonly #exported: Map<string, State> = new Map();
 
@@ -78,6 +84,7 @@ export class Tracker {
 
   /** Handles a node that has started. A forced one begins a history. */
   started(run: Run, { raft, store }: Member): void {
+    this.#survivors.set(run, this.#findSurvivors(run));
     const { provenance } = run.volume;
     const { beforeForce } = provenance;
     if (beforeForce === undefined) return;
@@ -157,12 +164,47 @@ export class Tracker {
     const base = store.applied().index;
     const isFirst = run.state?.parent === undefined && termAt(raft.log, base + 1) === raft.term;
     if (isFirst && run.state?.history.origin !== 'forced') {
+      this.#checkAllAnswered(run, base === 0);
       if (base === 0) this.#checkFounding(run, raft.id, raft.term);
       const history = this.#createHistory(run, base === 0 ? 'founded' : 'restored');
       const { nowMs } = this.#site.world;
       run.volume.provenance.state = history.add(undefined, checksumOfBase(store), store, nowMs);
     }
     this.#elections.push({ run, id: raft.id, term: raft.term, history: run.state!.history });
+  }
+
+  #findSurvivors(run: Run): readonly Survivor[] {
+    return this.#site.machines.flatMap((machine) => {
+      const { volume } = machine;
+      const { state } = volume.provenance;
+      const isOther = machine !== run.machine && hasData(state);
+      // A restore that has never had a leader holds only what the backup holds.
+      return isOther && state.parent !== undefined
+        ? [{ machine, volume, history: state.history }]
+        : [];
+    });
+  }
+
+  /**
+   * Checks that no listed member has had data ever since the leader of a new history started. Such
+   * a member cannot have answered that it is empty, whether it was reachable or not.
+   */
+  #checkAllAnswered(leader: Run, isEmpty: boolean): void {
+    const { machine, volume, member, clusterId } = leader;
+    const awaitsAll = isEmpty ? machine.options.settings.awaitsAllFounders : volume.isAutoRestored;
+    if (awaitsAll !== true || isOldRelease(leader)) return;
+    const listed = member!.raft.configuration.roster?.members ?? [];
+    const { bornId = clusterId } = volume.identity!;
+    const survivor = this.#survivors
+      .get(leader)
+      ?.find(({ machine: other, volume: kept, history }) => {
+        const isListed = listed.some(({ port }) => port === other.port);
+        const isKept = other.volume === kept && kept.provenance.state?.history === history;
+        return isListed && isKept && history.isAt(bornId);
+      });
+    const detail = (): string => `${machine.name} leads without ${survivor?.machine.name}`;
+    must(survivor === undefined, Property.AllFounders, detail);
+    this.#site.world.counters.count('history begins after all have answered');
   }
 
   /** Checks that no survivor could have warned the empty members that have elected a leader. */

@@ -35,7 +35,7 @@ t.test('both commands show the reason that the member has', async (t) => {
   const connected = createWaits({
     raft,
     standing: parts.standing,
-    foundingObstacle: undefined,
+    firstElection: parts.firstElection,
     fitness: { isBarred: () => false },
     transport: { peers: () => peers.map((peer) => ({ ...peer, isOnline: true })) },
   });
