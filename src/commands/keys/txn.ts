@@ -5,6 +5,7 @@ import { type Command, defineCommand } from '../line/command.ts';
 import { openInvocation } from '../line/context.ts';
 import { untilInterrupted } from '../line/interrupts.ts';
 import { isTtyStream, type Terminal } from '../terminal/terminal.ts';
+import { offerToCancel } from './operations/deletion.ts';
 import { readTransaction } from './txn/script.ts';
 
 /** How long to wait for more of a complete script. A program may keep stdin open for the result. */
@@ -46,13 +47,16 @@ export const command: Command = defineCommand({
     const isPiped = terminal.input === undefined && context.interrupts === undefined;
     const isScript = terminal.input !== undefined && !isTtyStream(terminal.input);
     await untilInterrupted(context, async (signal) => {
+      const warnings: string[] = [];
       const transaction = await readTransaction({
         rest: isPiped ? 'skip' : 'leave',
         isEtcdctl: context.isEtcdctl ?? false,
         nextLine: () => terminal.nextLine(signal),
+        onUnconfirmed: (warning) => warnings.push(warning),
         ...(isScript ? { nextExtraLine: () => nextLineOrIdle(terminal, signal) } : {}),
         ...(argv.interactive === true ? { prompt } : {}),
       });
+      for (const warning of warnings) await offerToCancel(context, warning);
       printer.txn(await client.txn(transaction), style);
     });
   },

@@ -23,6 +23,8 @@ export type ScriptSource = {
   readonly rest: 'leave' | 'skip';
   /** Like `nextLine`, for the lines after the last section. They are not read if it is omitted. */
   readonly nextExtraLine?: () => Promise<string | undefined>;
+  /** Called with etcdctl's warning for each deletion of a range without --range. */
+  readonly onUnconfirmed?: (warning: string) => void;
 };
 
 /** Number of sections in a script, each ended by a blank line. */
@@ -73,7 +75,7 @@ export async function readTransaction(source: ScriptSource): Promise<Transaction
     }
   };
 
-  const readLine = (line: string) => readOperation(line, isEtcdctl);
+  const readLine = (line: string) => readOperation(line, isEtcdctl, source.onUnconfirmed);
   const when = await readPart<{ readonly condition: Condition }>('compares', readCompare);
   const then = await readPart<{ readonly operation: Operation }>('success', readLine);
   const otherwise = await readPart<{ readonly operation: Operation }>('failure', readLine);
