@@ -139,7 +139,7 @@ const GENERAL: [string, EtcdFlag][] = [
   ...flags('string', 'used', [
     ['name', 'default', 'Name of this member'],
     ['data-dir', '', 'Directory that holds the write-ahead log and the store (default: NAME.etcd)'],
-    ['listen-peer-urls', 'http://localhost:2380', 'URLs to listen on for peers and native clients'],
+    ['listen-peer-urls', 'http://localhost:2380', 'URLs to listen on for peers'],
     ['listen-client-urls', 'http://localhost:2379', 'URLs to listen on for etcd clients'],
     ['listen-client-http-urls', '', 'More URLs to listen on for clients; all serve gRPC and HTTP'],
     ['initial-advertise-peer-urls', 'http://localhost:2380', 'URLs at which peers reach a member'],
