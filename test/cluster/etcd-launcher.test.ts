@@ -211,7 +211,7 @@ t.test('snapshot restore accepts the cluster flags of etcd', async (t) => {
     'save',
     file,
     '--endpoints',
-    `127.0.0.1:${old!.peer}`,
+    `127.0.0.1:${old!.client}`,
   ]);
   t.equal(saved.code, 0, saved.errorOutput);
   await node.stop('SIGKILL');

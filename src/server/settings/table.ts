@@ -212,7 +212,8 @@ const RECOVERY_SETTINGS = inGroup(SettingGroup.Recovery, {
     type: BOOLEAN,
     default: false,
     isServeOnly: true,
-    description: 'Continue as a single-member cluster after the other members are permanently lost',
+    description:
+      'Continue as a single-member cluster after the others are lost; acts once until removed',
   },
   'accept-data-loss': {
     type: BOOLEAN,
@@ -228,17 +229,15 @@ const RECOVERY_SETTINGS = inGroup(SettingGroup.Recovery, {
   },
   'bump-revision': {
     type: integer(0, BUMP_MAX),
-    default: 0,
     isServeOnly: true,
     description:
-      'Amount to add to the revision when forcing a new cluster, so that no revision is reused',
+      'Amount that a force adds to the revision instead of skipping ahead by the clock; 0 keeps it',
   },
   'mark-compacted': {
     type: BOOLEAN,
     default: false,
     isServeOnly: true,
-    description:
-      'Compact the history, which ends older watches; required when bumping the revision',
+    description: 'Compact the whole history; required with a --bump-revision above 0',
   },
 });
 
