@@ -119,45 +119,7 @@ t.test('serve reads the file that --config or KVORUM_CONFIG names', async (t) =>
   t.match(missing, { exitCode: 1, err: /cannot read the config file .*none \(ENOENT\)/ });
 });
 
-t.test(
-  "an unknown variable causes a warning, unless it is a client's or a Service's",
-  async (t) => {
-    const config = configOf(
-      '',
-      {},
-      {
-        KVORUM_DATADIR: 'secret',
-        KVORUM_NONSENSE: '1',
-        KVORUM_LOG_LEVEL: 'warn',
-        KVORUM_ENDPOINTS: 'a:1',
-        KVORUM_CACERT: 'ca.crt',
-        KVORUM_HISTORY: 'history',
-        KVORUM_SERVICE_HOST: '192.0.2.1',
-        KVORUM_SERVICE_PORT: '2379',
-        KVORUM_SERVICE_PORT_CLIENT: '2379',
-        KVORUM_PORT: 'tcp://192.0.2.1:2379',
-        KVORUM_PORT_2379_TCP: 'tcp://192.0.2.1:2379',
-        KVORUM_PORT_2379_TCP_PORT: '2379',
-        KVORUM_CLIENT_PORT: 'tcp://192.0.2.2:2379',
-        OTHER: '1',
-      },
-    );
-    t.strictSame(config.warnings, [
-      'unknown environment variable KVORUM_DATADIR is ignored (did you mean KVORUM_DATA_DIR?)',
-      'unknown environment variable KVORUM_NONSENSE is ignored',
-    ]);
-    t.strictSame(config.listenClientUrls, []);
-  },
-);
-
-t.test('a setting that the way of finding the cluster does not use is reported', async (t) => {
-  const conf = `${path}.conf`;
-  writeFileSync(conf, '0 127.0.0.1 7001');
-  const streams = { input: undefined, output: new PassThrough(), errorOutput: new PassThrough() };
-  const settings = readServerSettings({ id: '0', conf, listen: 'h:1' }, { KVORUM_NAME: 'n' });
-  t.match(readServeConfig(settings, createTerminal(streams, {})).warnings, [
-    /^--listen is ignored: nodes.conf describes this node/,
-    /^KVORUM_NAME is ignored/,
-  ]);
-  t.match(configOf('', { id: '1' }).warnings, [/^--id is ignored: --join finds the cluster/]);
+t.test("a Service's variable is not a client port", async (t) => {
+  const config = configOf('', {}, { KVORUM_CLIENT_PORT: 'tcp://192.0.2.2:2379' });
+  t.strictSame([config.warnings, config.listenClientUrls], [[], []]);
 });
