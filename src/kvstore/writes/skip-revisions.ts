@@ -3,8 +3,8 @@
  * or a force. reads/skipped-revisions.ts rejects the revisions in between.
  *
  * The data cannot tell how far to go: a fixed amount would give two restores of one snapshot the
- * same revisions. So the new revision is the time in microseconds. No cluster keeps up a million
- * writes per second, and every earlier history, whether it has skipped or not, is thus below it.
+ * same revisions. So the new revision is a reading of the clock, in units of 10 µs. Every earlier
+ * history is below that, unless it has averaged 100,000 writes per second since its own skip.
  *
  * The members of a cluster are restored at different times, and must agree. A restore therefore
  * only marks the store, which skips when it applies the first leader's first entry, a stamp.
@@ -19,10 +19,11 @@ import { raiseClusterVersion } from './downgrade.ts';
 /** The time of revision 0: the start of 2020, in Unix milliseconds. */
 const EPOCH_MS = 1_577_836_800_000;
 
-const REVISIONS_PER_MS = 1_000;
+/** Revisions then have at most 14 digits until 2051. Lua's JSON encoder rounds longer numbers. */
+const REVISIONS_PER_MS = 100;
 
-/** Revisions must stay below 2^53. A clock that gives more than this is past the year 2160. */
-const CLOCK_REVISION_MAX = 2 ** 52;
+/** Revisions must stay below 2^53. A clock that gives more than this is past the year 2178. */
+const CLOCK_REVISION_MAX = 5e14;
 
 /** The amount to skip if the clock is of no use: more than the writes that can be lost. */
 const FALLBACK_COUNT = 1_000_000_000;

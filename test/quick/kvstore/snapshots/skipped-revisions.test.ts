@@ -21,8 +21,8 @@ import { Listener, watchOf } from '../../../support/kvstore/watch/watch-requests
 import { catchUp, sweep } from '../../../support/kvstore/watch/watched-store.ts';
 
 const TIME_MS = Date.UTC(2020, 0, 2);
-/** The microseconds of one day. */
-const END = 86_400_000_000;
+/** One day, in units of 10 µs. */
+const END = 8_640_000_000;
 const VERSION = sinceVersion('skipped-revisions');
 
 /** Returns a store that has written `a` at revisions 2 and 3, and two v2 events. */
