@@ -71,12 +71,11 @@ export const SNAPSHOT_RESTORE_FLAGS = {
   'bump-revision': {
     ...TAKES.integer,
     coerce: integerFlag('bump-revision'),
-    describe: 'add this amount to the revision of the snapshot; requires --mark-compacted',
+    describe: 'add this amount to the revision instead of skipping ahead by the clock; 0 keeps it',
   },
   'mark-compacted': {
     type: 'boolean',
-    describe:
-      'with --bump-revision: mark all older revisions compacted, which cancels their watches',
+    describe: 'compact the whole history; required with a --bump-revision above 0',
   },
   'skip-hash-check': {
     type: 'boolean',
@@ -85,7 +84,8 @@ export const SNAPSHOT_RESTORE_FLAGS = {
 } as const satisfies Flags;
 
 const RESTORE_DETAILS = `\
-The file - is stdin.`;
+The file - is stdin. The restored cluster skips ahead of all revisions that clients may have seen,
+except with --copy, with a file that etcd wrote, and under etcdctl or etcdutl.`;
 
 const saveCommand = defineCommand({
   summary: 'save a snapshot of one node to a file, or to stdout with -',
@@ -151,9 +151,7 @@ const restoreCommand = defineCommand({
   run: async (argv, context) => {
     const path = onlyPath(argv);
     const { restoreSnapshot } = await import('./snapshot/restore.ts');
-    const bumpRevision = argv['bump-revision'] ?? 0;
-    const marksCompacted = argv['mark-compacted'] ?? false;
-    await restoreSnapshot(context, path, { bumpRevision, marksCompacted, argv });
+    await restoreSnapshot(context, path, argv);
   },
 });
 

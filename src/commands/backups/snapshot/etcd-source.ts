@@ -44,12 +44,16 @@ export async function openEtcdSnapshot(
   const sha256 = hash.digest();
   if (!skipsHash && expected?.equals(sha256) === false)
     throw corruptFileError('its checksum is wrong');
-  const transaction = await withFile(path, (file) => new BoltReader(file).transaction);
   return {
     sha256,
-    isFromEtcd: transaction > WRITTEN_TRANSACTION,
+    isFromEtcd: await isWrittenByEtcd(path),
     fill: (onProgress) => (map, directory) => importEtcdFile(map, path, directory, onProgress),
   };
+}
+
+/** Returns whether etcd wrote a file, as opposed to an export of kvorum. */
+export function isWrittenByEtcd(path: string): Promise<boolean> {
+  return withFile(path, (file) => new BoltReader(file).transaction > WRITTEN_TRANSACTION);
 }
 
 /** Returns the status of an etcd snapshot, as `etcdctl snapshot status` reports it. */

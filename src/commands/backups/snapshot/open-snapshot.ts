@@ -80,9 +80,16 @@ export function readSnapshotStatus(path: string): Promise<SnapshotStatus> {
  */
 export function readSnapshotState(
   path: string,
-): Promise<Pick<SnapshotInfo, 'revision'> & Partial<SnapshotInfo & { clusterId: bigint }>> {
+): Promise<
+  Pick<SnapshotInfo, 'revision'> &
+    Partial<SnapshotInfo & { clusterId: bigint; isFromEtcd: boolean }>
+> {
   return withPathInErrors(path, async () => {
-    if (await isEtcdFile(path)) return { revision: (await readSnapshotStatus(path)).revision };
+    if (await isEtcdFile(path)) {
+      const { isWrittenByEtcd } = await import('./etcd-source.ts');
+      const { revision } = await readSnapshotStatus(path);
+      return { revision, isFromEtcd: await isWrittenByEtcd(path) };
+    }
     const { clusterId, facts } = await checkSnapshot(path, () => {});
     return { clusterId, ...facts };
   });

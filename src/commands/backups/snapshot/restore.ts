@@ -36,7 +36,7 @@ type RestoreFlags = Readonly<Record<string, unknown>>;
 export async function restoreSnapshot(
   context: CommandContext,
   path: string,
-  { argv }: { readonly argv: RestoreFlags; bumpRevision?: number; marksCompacted?: boolean },
+  argv: RestoreFlags,
 ): Promise<void> {
   const isCopy = argv.copy === true;
   const marksCompacted = argv['mark-compacted'] === true;

@@ -6,7 +6,6 @@ import type { ClusterConfig, MemberRecord } from '../../../../include/node.ts';
 import { formatPoint } from '../../../backup/restore/point.ts';
 import { parseMemberUrl, servingAddressOf, shownUrls } from '../../../base/member-urls.ts';
 import { parseNodesConf } from '../../../node/peers/nodes-conf.ts';
-import { CONFLICT_NAME } from '../../../node/start/standing-files.ts';
 import { describeOutgrown } from '../../../server/bootstrap/outdated-list.ts';
 import { MEMBER_FILES } from '../../../server/bootstrap/replica-state.ts';
 import { quoteShellWord } from '../../line/shell-tokenizer.ts';
@@ -58,11 +57,11 @@ export function copyBackLine({ location, home }: Source): string {
   return `cp -a ${quote(location)}/* ${target}`;
 }
 
-/** Removes the marker that keeps a member with a conflict stopped. */
-export function clearConflictLine(machine: Machine): string {
+/** Removes a marker from a member's directory: CONFLICT_NAME or FORCE_USED_NAME. */
+export function clearMarkerLine(machine: Machine, name: string): string {
   const { home } = machine;
-  const file = home ? quote(join(home.nodeDir, CONFLICT_NAME)) : undefined;
-  return `rm -f ${file ?? `${quote(dataDirOf(machine))}/${CONFLICT_NAME}`}`;
+  const file = home ? quote(join(home.nodeDir, name)) : undefined;
+  return `rm -f ${file ?? `${quote(dataDirOf(machine))}/${name}`}`;
 }
 
 /**
@@ -186,12 +185,6 @@ export function addLine(
   );
 }
 
-/** The flags that move the revision past all that a lost member may have issued. */
-export function bumpFlags({ revision }: Source): string[] {
-  // A member that is already compacted beyond the amount would skip the bump.
-  return ['--bump-revision', String(Math.max(1_000_000_000, revision)), '--mark-compacted'];
-}
-
 /** Writes a nodes.conf. */
 export function writeConfLine(path: string, members: readonly MemberRecord[]): string {
   const lines = members.map(({ id, address, port, clientPort }) =>
@@ -217,8 +210,10 @@ export function restoreLines(
     ...(needsIdentity ? ['--backup-identity-file', { variable: 'IDENTITY_FILE' }] : []),
   ];
   const from = ['kvorum', kind, 'restore', location, ...(kind === 'backup' ? backupFlags : [])];
+  // Any other restore skips revisions by itself. This one would pass for a migration.
+  const bump = archive.isFromEtcd ? ['--bump-revision', '1000000000', '--mark-compacted'] : [];
   const restore = (flags: readonly string[], target: Word): string =>
-    shellLine([...from, ...flags, '--data-dir', target, ...bumpFlags(archive)]);
+    shellLine([...from, ...flags, '--data-dir', target, ...bump]);
   if (machine === undefined) return [restore([], { variable: 'DATA_DIR' })];
   const { record, home } = machine;
   const flags =

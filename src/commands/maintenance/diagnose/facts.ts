@@ -85,6 +85,8 @@ export type Source = {
   readonly isForked: boolean;
   /** Whether restoring a backup needs an identity file. */
   readonly isEncrypted: boolean;
+  /** Set for a snapshot that etcd wrote, whose restore keeps the revisions by default. */
+  readonly isFromEtcd?: boolean;
 };
 
 /** A source that could not be read. */

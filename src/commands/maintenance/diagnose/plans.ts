@@ -8,11 +8,11 @@ import { placementOf } from '../../../base/placement.ts';
 import { parseNodesConf } from '../../../node/peers/nodes-conf.ts';
 import { rosterOfNodes } from '../../../node/peers/roster.ts';
 import { forceObstacleOf } from '../../../node/start/force-checks.ts';
+import { CONFLICT_NAME, FORCE_USED_NAME } from '../../../node/start/standing-files.ts';
 import {
   addLine,
-  bumpFlags,
   type Cluster,
-  clearConflictLine,
+  clearMarkerLine,
   copyBackLine,
   type Machine,
   placementFlags,
@@ -91,7 +91,7 @@ export function resumeSteps(caller: Caller, seating: Seating): Step[] {
     ...[...reset, ...strays].flatMap((seat) => setAsideSteps(caller, seat)),
     ...cleared.map((seat) => {
       const text = `Clear the conflict marker of ${place(seat)}.`;
-      return step('run', text, [seat], [clearConflictLine(machineOf(seat))]);
+      return step('run', text, [seat], [clearMarkerLine(machineOf(seat), CONFLICT_NAME)]);
     }),
     ...started.map((seat) => startStep(caller, seat, cluster, !seat.isOwn)),
     ...reset.map((seat) => startStep(caller, seat, cluster, true)),
@@ -115,13 +115,15 @@ export function forceSteps(caller: Caller, seating: Seating, source: Source): St
   const others = [...seats, ...strays].filter((seat) => !isSamePlace(seat, chosen));
   const seen = others.filter((seat) => !isUnseen(seat));
   const cluster = { ids: [history.clusterId, history.bornId], members: [record] };
-  const flags = ['--force-new-cluster', ...bumpFlags(source)];
+  const flags = ['--force-new-cluster'];
   if (isIncomplete(source)) flags.push('--accept-data-loss');
   const forced = startLine(caller, machineOf(chosen), cluster, false, flags);
-  const restart = 'Once it serves, stop it: with these flags, a restart would remove new members.';
+  const restart = 'Once it serves, stop it, to start it with its usual flags.';
   return [
     ...stopSteps([...seats, ...strays, ...displaced]),
     source.kind === 'set-aside' ? copyBackStep(caller, chosen) : keepCopyStep(caller, chosen),
+    // Only a directory with an ancestor can have been forced before.
+    ...(history.ancestors.length > 0 ? [clearForceStep(chosen)] : []),
     step('start', `Force a new cluster from ${place(chosen)}.`, [chosen], [forced]),
     step('stop', restart, [chosen]),
     startStep(caller, chosen, cluster, false),
@@ -143,6 +145,11 @@ export function isIncomplete(source: Source): boolean {
     conflict: conflict && { ...conflict, history: 0 },
   });
   return walFault !== '' || obstacle !== undefined;
+}
+
+function clearForceStep(seat: Seat): Step {
+  const text = `Let the flag act on ${place(seat)}, even if it has been forced before.`;
+  return step('run', text, [seat], [clearMarkerLine(machineOf(seat), FORCE_USED_NAME)]);
 }
 
 function keepCopyStep({ asideName }: Caller, seat: Seat): Step {

@@ -31,7 +31,7 @@ export async function readSnapshot(location: string): Promise<Findings> {
 /** Returns the source for a snapshot file with this content. */
 export function describeSnapshot(
   location: string,
-  { clusterId, applied, revision }: Awaited<ReturnType<typeof readSnapshotState>>,
+  { clusterId, applied, revision, isFromEtcd }: Awaited<ReturnType<typeof readSnapshotState>>,
 ): Source {
   return {
     ...BLANK_SOURCE,
@@ -45,6 +45,7 @@ export function describeSnapshot(
     commitIndex: applied?.index ?? 0,
     revision,
     hasData: true,
+    ...(isFromEtcd && { isFromEtcd }),
   };
 }
 

@@ -109,6 +109,7 @@ const SOURCE: { readonly [Field in keyof Source]-?: Check } = {
   replaces: optional(list(text)),
   isForked: optional(flag),
   isEncrypted: flag,
+  isFromEtcd: optional(flag),
 };
 
 /** Returns the report as one line of JSON. */

@@ -106,11 +106,11 @@ t.test('a copy that a start would refuse is forced, with the flag that it needs'
   fs.mkdirSync(aside);
   fs.renameSync(member, join(aside, 'member'));
   fs.mkdirSync(member);
-  t.match(await firstStart(), /--force-new-cluster .* --accept-data-loss$/, 'set aside');
+  t.match(await firstStart(), /--force-new-cluster --accept-data-loss$/, 'set aside');
 
   fs.cpSync(join(aside, 'member'), member, { recursive: true });
   fs.rmSync(aside, { recursive: true });
-  t.match(await firstStart(), /--force-new-cluster .* --accept-data-loss$/, 'copied back');
+  t.match(await firstStart(), /--force-new-cluster --accept-data-loss$/, 'copied back');
   t.match((await diagnose(t, home, 'etcd')).sources, [{ startFault: /^member\/ was replaced/ }]);
 });
 

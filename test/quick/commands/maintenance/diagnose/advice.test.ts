@@ -141,6 +141,18 @@ t.test('only a directory that lacks entries is forced with --accept-data-loss', 
   t.match(commandsOf(advise(directory(0, 9, { walFault: 'lost' }))), '--accept-data-loss');
 });
 
+t.test(
+  'a force and a restore skip revisions by default, and a force can be repeated',
+  async (t) => {
+    t.notMatch(commandsOf(advise(directory(0, 9))), /bump|force-used/);
+    const forced = directory(0, 9, { ancestors: [{ history: SECOND, index: 5 }] });
+    t.match(commandsOf(advise(forced)), /rm -f \/data\/0\/force-used\s.* --force-new-cluster$/m);
+    const snapshot: Source = { ...BLANK_SOURCE, kind: 'snapshot', location: '/s', hasData: true };
+    t.match(commandsOf(advise(snapshot)), /snapshot restore \/s --data-dir \S+$/m);
+    t.match(commandsOf(advise({ ...snapshot, isFromEtcd: true })), '--bump-revision 1000000000');
+  },
+);
+
 t.test('a corrupt store is never forced, and its further commits are named', async (t) => {
   const advice = advise(directory(0, 9), directory(1, 12, { storeFault: 'corrupt' }));
   t.match(advice.options[1], { title: /from member 0$/, loses: /\/data\/1 shows commits.* 12/ });
@@ -364,7 +376,7 @@ t.test('for any facts, no command deletes data and every loss is stated', async 
     const { advice } = diagnosis;
     const isIrreversible = (action: string): boolean => action === 'force' || action === 'restore';
     const isWrong =
-      /\brm (?!-f \S+\/conflict$)/m.test(commandsOf(advice)) ||
+      /\brm (?!-f \S+\/(conflict|force-used)$)/m.test(commandsOf(advice)) ||
       advice.options.some(({ action, loses }) => isIrreversible(action) && loses === '') ||
       (advice.unseen.length > 0 && isIrreversible(advice.options[0]?.action ?? ''));
     const report = formatReport(facts, diagnosis, 100);
