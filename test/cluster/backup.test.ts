@@ -69,7 +69,7 @@ t.test('a backup taken under load restores the state of a single revision', asyn
   await cluster.client([0, 1]).put('still', 'served');
   const alone = cluster.client([2], 1_000);
   await t.rejects(alone.get('still'));
-  t.equal((await alone.get('after', { serializable: true }))?.value, undefined);
+  await t.rejects(alone.get('after', { serializable: true }), 'it has crashed, and has no leader');
 });
 
 t.test('a backup of a three-node cluster can be restored to a single node', async (t) => {
