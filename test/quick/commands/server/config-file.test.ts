@@ -123,3 +123,15 @@ t.test("a Service's variable is not a client port", async (t) => {
   const config = configOf('', {}, { KVORUM_CLIENT_PORT: 'tcp://192.0.2.2:2379' });
   t.strictSame([config.warnings, config.listenClientUrls], [[], []]);
 });
+
+t.test('a setting that the way of finding the cluster does not use is reported', async (t) => {
+  const conf = `${path}.conf`;
+  writeFileSync(conf, '0 127.0.0.1 7001');
+  const streams = { input: undefined, output: new PassThrough(), errorOutput: new PassThrough() };
+  const settings = readServerSettings({ id: '0', conf, listen: 'h:1' }, { KVORUM_NAME: 'n' });
+  t.match(readServeConfig(settings, createTerminal(streams, {})).warnings, [
+    /^--listen is ignored: nodes.conf describes this node/,
+    /^KVORUM_NAME is ignored/,
+  ]);
+  t.match(configOf('', { id: '1' }).warnings, [/^--id is ignored: --join finds the cluster/]);
+});
