@@ -130,6 +130,7 @@ export function connect(
     dialTimeoutMs,
     requestBytesMax: options.requestBytesMax,
     hasSessions: options.sessions ?? true,
+    ordersWrites: true,
     // A program that embeds a node talks only to that node.
     discoversMembers: injected === undefined,
     clock,

@@ -4,6 +4,7 @@
  *   Waiting --> Parked --> Queued --> Sent --> Done
  *      ^----------^----------+----------'
  *
+ * - Held: a write that waits for earlier ones, before or between any of these (write-order.ts).
  * - Waiting: a write that has no sequence number yet, while a session is being opened.
  * - Parked: waiting for its next attempt.
  * - Queued: not yet sent, because its link is connecting or full.
@@ -26,6 +27,7 @@ import { type BagItem, NOT_IN_BAG } from '../../base/bag.ts';
 import { isReadTxn } from '../../rpc/codecs/request-columns.ts';
 import { REQUESTS } from '../../rpc/codecs/request-table.ts';
 import type { Session } from './session.ts';
+import type { Span } from './written-keys.ts';
 
 /** Maximum time before a call's deadline at which an unresponsive node's status is probed. */
 export const PROBE_MS_MAX = 500;
@@ -40,7 +42,7 @@ const PRECEDE_DEDUPLICATION: readonly ErrorCode[] = [
 ];
 
 /** The state of a call. */
-export const CallState = { Parked: 0, Queued: 1, Sent: 2, Done: 3, Waiting: 4 } as const;
+export const CallState = { Parked: 0, Queued: 1, Sent: 2, Done: 3, Waiting: 4, Held: 5 } as const;
 /** One of the values of CallState. */
 export type CallState = (typeof CallState)[keyof typeof CallState];
 
@@ -55,6 +57,15 @@ export type CallState = (typeof CallState)[keyof typeof CallState];
 export const CallKind = { Read: 0, Renewal: 1, Write: 2 } as const;
 /** One of the values of CallKind. */
 export type CallKind = (typeof CallKind)[keyof typeof CallKind];
+
+/** A write's turn in the order of the calls. */
+export type CallTurn<LinkType> = {
+  readonly call: Call<LinkType>;
+  /** The keys that it may change. */
+  readonly spans: readonly Span[];
+  /** It is queued or sent on a link. */
+  isInFlight: boolean;
+};
 
 /**
  * A request in progress.
@@ -81,6 +92,8 @@ export type Call<LinkType> = BagItem & {
   link: LinkType | undefined;
   /** The session that assigned the call's sequence number, if it has one. */
   session: Session | undefined;
+  /** Set for a write that keeps its order. */
+  turn: CallTurn<LinkType> | undefined;
   /** An attempt ended without a response, so the call may have taken effect. */
   isOutcomeUnknown: boolean;
   /** Number of consecutive redirects followed. */
@@ -170,6 +183,7 @@ export function createCall<LinkType>(
     state: CallState.Parked,
     link: undefined,
     session: undefined,
+    turn: undefined,
     isOutcomeUnknown: false,
     redirectCount: 0,
     loginCount: 0,
@@ -177,6 +191,21 @@ export function createCall<LinkType>(
     dueMs: inner.startedMs,
     isProbed: false,
   };
+}
+
+/** Gives a call that is sent later its own bytes, because the caller may reuse its buffers. */
+export function copyBuffers<LinkType>(call: Call<LinkType>): void {
+  call.request = withCopiedBuffers(call.request);
+  if (call.write !== undefined) call.write = writeOf(call.request);
+}
+
+function withCopiedBuffers<T>(value: T): T {
+  if (typeof value !== 'object' || value === null) return value;
+  if (value instanceof Uint8Array) return Buffer.from(value) as T;
+  if (Array.isArray(value)) return value.map(withCopiedBuffers) as T;
+  const copy: T = { ...value };
+  for (const name in copy) copy[name] = withCopiedBuffers(copy[name]);
+  return copy;
 }
 
 /** Returns when a response is overdue: the time of the status probe, or after it the deadline. */

@@ -41,6 +41,7 @@ import type { Link, LinkCall } from './link.ts';
 import { probe } from './probe.ts';
 import type { RouterOptions } from './router-options.ts';
 import { Sessions } from './sessions.ts';
+import { isOrdered, WriteOrder } from './write-order.ts';
 
 /** The calls of one client. */
 export class Dispatcher {
@@ -53,6 +54,7 @@ export class Dispatcher {
   readonly #options: RouterOptions;
   readonly #userCalls: Bag<LinkCall> = new Bag();
   readonly #internalCalls: Bag<LinkCall> = new Bag();
+  readonly #order: WriteOrder = new WriteOrder(this);
   readonly #timer: DeadlineTimer;
   readonly #onTick: () => void;
   #ticker: Timer | undefined = undefined;
@@ -112,7 +114,9 @@ export class Dispatcher {
     });
     (isInternal ? this.#internalCalls : this.#userCalls).add(call);
     this.#ticker ??= this.clock.every(CONNECTION_TICK_MS, this.#onTick);
-    if (failedCount > 0) this.backOff(call);
+    const write = this.#options.ordersWrites && only === undefined ? writeOf(request) : undefined;
+    if (isOrdered(write)) this.#order.add(call, write);
+    else if (failedCount > 0) this.backOff(call);
     else this.dispatch(call, startedMs);
     return call;
   }
@@ -133,6 +137,7 @@ export class Dispatcher {
     if (!this.sessions.assignSequence(call)) {
       this.#scheduleAt(call, overdueMs(call));
       this.sessions.open();
+      if (call.turn?.isInFlight) this.#pauseWrites(call);
       return;
     }
     const link = call.only ?? this.nodes.choose(call.kind === CallKind.Read, nowMs);
@@ -142,10 +147,22 @@ export class Dispatcher {
     } else this.sendTo(link, call);
   }
 
-  /** Sends a call to this node. */
-  sendTo(link: Link, call: LinkCall): void {
+  /** Sends a call to this node. A write follows the earlier ones instead, or waits for them. */
+  sendTo(chosen: Link, call: LinkCall): void {
+    const link = call.turn === undefined ? chosen : this.#order.admit(call.turn, chosen);
+    if (link === undefined) {
+      this.hold(call);
+      return this.#order.advance();
+    }
     this.#scheduleAt(call, overdueMs(call));
     link.send(call);
+  }
+
+  /** Keeps a write back until the order dispatches it, or its deadline comes. */
+  hold(call: LinkCall): void {
+    call.state = CallState.Held;
+    call.link = undefined;
+    this.#scheduleAt(call, call.startedMs + call.timeoutMs);
   }
 
   /** Parks a call for a backoff that grows with its failures. */
@@ -161,6 +178,7 @@ export class Dispatcher {
     call.state = CallState.Parked;
     call.link = undefined;
     this.#scheduleAt(call, Math.min(wakeMs, call.startedMs + call.timeoutMs));
+    this.#pauseWrites(call);
   }
 
   /** Ends a call without a callback. The reply to a call that was sent is discarded. */
@@ -170,17 +188,22 @@ export class Dispatcher {
     this.end(call);
   }
 
-  /** Ends a call that is no longer in flight. */
-  end(call: LinkCall): void {
+  /** Ends a call that is no longer in flight. @param isAnswered a node gave its final response */
+  end(call: LinkCall, isAnswered = false): void {
     this.sessions.settle(call);
     call.state = CallState.Done;
     if (!this.#userCalls.delete(call)) this.#internalCalls.delete(call);
+    if (call.turn === undefined) return;
+    if (isAnswered) return this.#order.complete(call.turn);
+    this.#order.remove(call.turn);
+    // The next write is not sent from here, because it may be about to fail for the same reason.
+    if (this.#order.isHolding) this.#timer.scheduleAt(this.clock.nowMs());
   }
 
   /** Ends a call with an error. */
-  fail(call: LinkCall, error: KvorumError): void {
+  fail(call: LinkCall, error: KvorumError, isAnswered = false): void {
     if (call.state === CallState.Done) return;
-    this.end(call);
+    this.end(call, isAnswered);
     call.reject(error);
   }
 
@@ -220,6 +243,12 @@ export class Dispatcher {
     return new KvorumError(ErrorCode.TooManyRequests, reason);
   }
 
+  #pauseWrites({ turn }: LinkCall): void {
+    if (turn === undefined) return;
+    this.#order.pause(turn);
+    this.#order.advance();
+  }
+
   #scheduleAt(call: LinkCall, dueMs: number): void {
     call.dueMs = dueMs;
     this.#timer.scheduleAt(dueMs);
@@ -232,13 +261,16 @@ export class Dispatcher {
       if (call.state !== CallState.Done) nextMs = Math.min(nextMs, call.dueMs);
     }
     this.#timer.scheduleAt(nextMs);
+    this.#order.advance();
   }
 
   /** Handles a due call: fails it at its deadline, retries it, or probes the node's status. */
   #handleDue(call: LinkCall, nowMs: number): void {
+    if (call.turn !== undefined) this.#order.extendTimeout(call.turn);
     const deadlineMs = call.startedMs + call.timeoutMs;
-    const isWaiting = call.state === CallState.Waiting;
-    const inFlight = isWaiting ? (this.sessions.opening ?? call) : call;
+    const awaited = call.state === CallState.Held ? (this.#order.oldest ?? call) : call;
+    const isWaiting = awaited.state === CallState.Waiting;
+    const inFlight = isWaiting ? (this.sessions.opening ?? awaited) : awaited;
     if (nowMs >= deadlineMs && this.#options.awaitsReads && isBeingRead(call)) {
       call.dueMs = Number.POSITIVE_INFINITY;
     } else if (nowMs >= deadlineMs) {
@@ -247,6 +279,8 @@ export class Dispatcher {
       call.reject(error);
     } else if (call.state === CallState.Parked) {
       this.dispatch(call, nowMs);
+    } else if (call.state === CallState.Held) {
+      call.dueMs = deadlineMs;
     } else {
       call.isProbed = true;
       call.dueMs = deadlineMs;

@@ -20,7 +20,7 @@ export function retryAfterLogin(
   call.loginCount += 1;
   // A write that was rejected during apply needs a new sequence number, because the old one would
   // return the cached response.
-  if (call.loginCount > 1 && !call.isOutcomeUnknown) sessions.renumber(call);
+  if (!call.isOutcomeUnknown) sessions.renumber(call);
   // A gateway gets its secret for the other nodes from its own node.
   for (const each of nodes.all) if (each.isConnected) each.logIn();
   dispatcher.backOff(call);
@@ -39,7 +39,8 @@ export function retryWithNewToken(
   dispatcher.parkUntil(call, Number.POSITIVE_INFINITY);
   refresh().then(
     () => call.state === CallState.Parked && dispatcher.backOff(call),
-    (failure: KvorumError) => dispatcher.failAll([call], failure),
+    (failure: KvorumError) =>
+      call.state === CallState.Parked && dispatcher.failAll([call], failure),
   );
 }
 

@@ -24,6 +24,8 @@ export type RouterOptions = DialOptions & {
   readonly awaitsReads?: boolean;
   /** Give writes session sequence numbers, so that retries are deduplicated. */
   readonly hasSessions: boolean;
+  /** Keep the order of writes; see write-order.ts. Not for a router that many callers share. */
+  readonly ordersWrites?: boolean;
   /** Login credentials. The client is anonymous if omitted. */
   readonly credentials?: Credentials | undefined;
   /** Largest write that the nodes accept. Defaults to REQUEST_BYTES_MAX. */

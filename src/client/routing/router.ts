@@ -136,7 +136,7 @@ export class Router implements LinkOwner {
 
   onReply(link: Link, call: LinkCall, reply: Reply): void {
     if (this.clusterId === 0n) this.clusterId = reply.body.clusterId;
-    this.#dispatcher.end(call);
+    this.#dispatcher.end(call, true);
     call.resolve(reply, link);
     this.guard?.poll(link);
   }
@@ -148,7 +148,9 @@ export class Router implements LinkOwner {
     // A gateway has no other node. As in etcd, its reads wait for a snapshot however long it takes.
     const awaitsSnapshot = error.code === ErrorCode.SnapshotFailed && this.options.awaitsReads;
     const isFinal = isOnlyFor(call, link) || this.#nodes.isFinal(error.code);
-    if (isFinal || !mayRetry(call, error)) return dispatcher.fail(call, rejectedError(call, error));
+    if (isFinal || !mayRetry(call, error)) {
+      return dispatcher.fail(call, rejectedError(call, error), true);
+    }
     if (error.retry === Retry.Unknown) call.isOutcomeUnknown = true;
     link.recordFailure(error.message, this.clock.nowMs());
     if (awaitsSnapshot) call.startedMs = this.clock.nowMs();

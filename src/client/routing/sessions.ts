@@ -54,6 +54,8 @@ export class Sessions {
    */
   assignSequence(call: LinkCall): boolean {
     const command = call.write;
+    // Under its old number the write would be rejected, and a later one would pass it.
+    if (call.session?.isOver && !call.isOutcomeUnknown) this.renumber(call);
     if (command === undefined || call.session !== undefined) return true;
     const session = this.#current;
     if (session === undefined || session.isOver || session.isFull) {

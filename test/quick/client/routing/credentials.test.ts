@@ -118,10 +118,10 @@ for (const code of outdated) {
     await client.put('a', '1');
     const { Login, Put } = FrameType;
     t.strictSame(typesOf(node), [Login, Put, Login, Put, Login, Put]);
-    // The second error may be cached under its sequence number, so the retry needs a new one.
+    // An error may be cached under its sequence number, so each retry needs a new one.
     t.strictSame(
       node.sessionHeaders.map(({ sequence }) => sequence),
-      [1, 1, 2],
+      [1, 2, 3],
     );
   });
 }
