@@ -93,7 +93,7 @@ export type WriteOptions = CallOptions & Pick<PutOptions, 'lease' | 'ttlSeconds'
 /** Options for `update`. */
 export type UpdateOptions = WriteOptions & {
   /**
-   * The exact mode of a JSON collection. The function receives the stored JSON instead of the
+   * Required if a schema alters values. The function receives the stored JSON instead of the
    * schema's output, and its result is validated and stored as it is.
    * Declare options in a variable `as const`, or the function has the wrong types. Default: false.
    */
@@ -169,8 +169,8 @@ export type Collection<T> = {
    * written if it throws or the value stays the same. An existing key keeps its lease; `lease` and
    * `ttlSeconds` apply only when the key is created.
    *
-   * Pass `raw` if a schema alters the stored JSON. Without it, `update` must guess how to undo the
-   * schema, and may call `change` twice per attempt. The first call's result is stored.
+   * Without `raw`, it throws InvalidValueError if the schema alters the stored or the new value,
+   * as it does when it drops a field, applies a default or transforms.
    */
   readonly update: (
     key: string,

@@ -10,12 +10,10 @@ import {
   type TypedKey,
 } from '../../../include/client-values.ts';
 import { readText } from '../../base/text.ts';
-import { checkType, TYPES, warn } from '../requests/argument-checks.ts';
+import { checkType, TYPES } from '../requests/argument-checks.ts';
 import { toBuffer } from '../requests/key-requests.ts';
 import { updateExactly } from './exact-update.ts';
-import { losesDigits, numbersIn, parseSource } from './json-source.ts';
-import { type JsonUpdate, type Parse, required, stringify, USE_RAW } from './json-values.ts';
-import { updateByTracing } from './tracing/json-update.ts';
+import { required, stringify } from './json-values.ts';
 
 /** Stores strings as UTF-8. */
 export const TEXT_CODEC: Codec<string> = {
@@ -26,15 +24,13 @@ export const TEXT_CODEC: Codec<string> = {
   decode: decodeText,
 };
 
-/** The property of a JSON codec that parses and validates a text. */
-const PARSE = Symbol('parse');
+/** The property of a JSON codec that parses and validates a text. It is unset without a schema. */
+const VALIDATE = Symbol('validate');
 
-/** A program may have a prefix per user. Beyond this many, a client emits no further warning. */
-const WARNED_PREFIXES_MAX = 100;
+/** Throws if the schema rejects the value. */
+type Validate = (text: string) => Promise<unknown>;
 
-const warnedPrefixes = new WeakMap<Client, Set<string>>();
-
-type JsonCodec<T> = Codec<T> & { readonly [PARSE]: Parse<T> };
+type JsonCodec<T> = Codec<T> & { readonly [VALIDATE]: Validate | undefined };
 
 /** Returns a codec that stores values as JSON, and validates them if there is a schema. */
 export function jsonCodec<T>(schema: Schema<T> | undefined): Codec<T> {
@@ -54,62 +50,62 @@ export function jsonCodec<T>(schema: Schema<T> | undefined): Codec<T> {
   const codec: JsonCodec<T> = {
     encode,
     decode: (bytes) => parse(decodeText(bytes)),
-    [PARSE]: parse,
+    [VALIDATE]: schema ? parse : undefined,
   };
   return codec;
 }
 
-type UpdateMode = { readonly prefix: string; readonly isRaw: boolean; readonly repairs: boolean };
+type UpdateMode = { readonly isRaw: boolean; readonly repairs: boolean };
 
 /**
  * Runs the function of an update on stored bytes. Returns its result, and the bytes to store.
  * @throws InvalidValueError, or what `change` throws
  */
 export async function applyChange<T>(
-  { client, key, encode, decode }: TypedKey<T>,
+  { key, encode, decode }: TypedKey<T>,
   codec: Codec<T>,
   stored: Buffer | undefined,
   change: (current: T | undefined) => Promise<T>,
-  { prefix, isRaw, repairs }: UpdateMode,
+  { isRaw, repairs }: UpdateMode,
 ): Promise<{ value: T; bytes: Buffer }> {
-  if (stored === undefined || !(PARSE in codec)) {
+  if (!(VALIDATE in codec)) {
     const value = await change(stored && (await decode(stored)));
     return { value, bytes: await encode(value) };
   }
+  const validate = (codec as JsonCodec<T>)[VALIDATE];
+  const check = async (text: string, what: string): Promise<void> => {
+    if (validate === undefined) return;
+    const output = await validate(text);
+    // A schema is an arbitrary function, so its output cannot be turned back into stored JSON.
+    if (isRaw || isDeepStrictEqual(output, JSON.parse(text))) return;
+    throw new Error(
+      `the schema alters ${what}, so update cannot be exact: pass { raw: true } to edit the JSON ` +
+        "as it is stored, without the schema's changes",
+    );
+  };
   const thrownByChange = new Set<unknown>();
-  const watched = (current: T): Promise<T> =>
+  const watched = (current: T | undefined): Promise<T> =>
     change(current).catch((error: unknown) => {
       thrownByChange.add(error);
       throw error;
     });
   try {
-    const [before, parse] = [decodeText(stored), (codec as JsonCodec<T>)[PARSE]];
-    if (isRaw && !repairs) await parse(before);
-    const read: T = isRaw ? JSON.parse(before) : await parse(before);
-    const attempt: JsonUpdate<T> = { source: parseSource(before), read, parse, change: watched };
+    const before = stored && decodeText(stored);
+    if (before !== undefined && !repairs) await check(before, 'the stored value');
     const { value, text } =
-      isRaw || isReadUnchanged(attempt)
-        ? await updateExactly(attempt, isRaw)
-        : await updateByTracing(attempt, () => warnOfGuess(client, prefix));
-    return { value, bytes: text === attempt.source.text ? stored : Buffer.from(text) };
+      before === undefined ? await create(watched) : await updateExactly<T>(before, watched);
+    if (repairs || text !== before) await check(text, 'the new value');
+    return { value, bytes: text === before ? stored! : Buffer.from(text) };
   } catch (error) {
     throw thrownByChange.has(error) ? error : new InvalidValueError(key, error);
   }
 }
 
-function isReadUnchanged<T>({ source, read }: JsonUpdate<T>): boolean {
-  // JavaScript writes an integer of 22 digits with an exponent, which others read as a float.
-  const isRounded = numbersIn(source).some((text) => losesDigits(text) || /^-?\d{22}/.test(text));
-  return !isRounded && isDeepStrictEqual(read, JSON.parse(source.text));
-}
-
-/** Warns once per prefix, because a program may open its collection again for each request. */
-function warnOfGuess(client: Client, prefix: string): void {
-  const warned = warnedPrefixes.get(client) ?? new Set();
-  if (warned.has(prefix) || warned.size >= WARNED_PREFIXES_MAX) return;
-  warnedPrefixes.set(client, warned.add(prefix));
-  const what = `the schema of the collection ${JSON.stringify(prefix)} alters the stored value`;
-  warn(`${what}, so update must guess what to store: ${USE_RAW}`, 'KVORUM_UPDATE_GUESSES');
+async function create<T>(
+  change: (current: undefined) => Promise<T>,
+): Promise<{ value: T; text: string }> {
+  const value = await change(undefined);
+  return { value, text: required(stringify(value), value) };
 }
 
 /** Binds a codec to a key. Its functions throw InvalidValueError, which names the key. */

@@ -87,7 +87,7 @@ export function createCollection<T>(
       }
       return { revision, entries };
     },
-    ...writeMethods(prefix, at, codec),
+    ...writeMethods(at, codec),
     watch: (options) => {
       const { onInvalid, ...known } = knownOptions('watch', options, CHANGE_FIELDS);
       const watcher = client.watch(prefix, { ...known, prefix: true });
@@ -108,7 +108,6 @@ export function createCollection<T>(
 }
 
 function writeMethods<T>(
-  prefix: string,
   at: (key: string) => TypedKey<T>,
   codec: Codec<T>,
 ): Pick<Collection<T>, 'put' | 'create' | 'delete' | 'update'> {
@@ -133,21 +132,20 @@ function writeMethods<T>(
     update: async (name, change, options) => {
       checkType('update: the second argument', TYPES.function, change);
       const known = knownOptions('update', options, UPDATE_FIELDS);
-      return await unlessAborted(known.signal, update(prefix, at(name), codec, change, known));
+      return await unlessAborted(known.signal, update(at(name), codec, change, known));
     },
   };
 }
 
 /** A conflict means that another writer succeeded, so some caller always makes progress. */
 async function update<T>(
-  prefix: string,
   typed: TypedKey<T>,
   codec: Codec<T>,
   change: (current: T | undefined) => T | Promise<T>,
   { raw: isRaw = false, repair: repairs = false, ...options }: UpdateOptions,
 ): Promise<Updated<T>> {
   if (repairs && !isRaw) throw invalidArgument('the option repair needs raw: true');
-  const mode = { prefix, isRaw, repairs };
+  const mode = { isRaw, repairs };
   const { client, key } = typed;
   const { lease: _lease, ttlSeconds: _ttlSeconds, ...call } = options;
   const run = async (current: T | undefined): Promise<T> => {

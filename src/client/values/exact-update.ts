@@ -1,141 +1,191 @@
 /**
- * Updates JSON that the application sees as it is stored. The function runs once, and the stored
- * value is its result. Unchanged parts keep their text, so `1.0` does not become `1`.
+ * Runs the function of an update on stored JSON, once, and writes its result. Unchanged parts keep
+ * their text, so `1.0` does not become `1`.
  *
- * A number that JavaScript rounds keeps its digits while it stays in its field or its list. The
- * update is refused if that number appears elsewhere, or if two stored numbers round to it.
+ * A number that JavaScript rounds keeps its digits. Its value usually says which digits those are.
+ * It is *ambiguous* if different stored numbers round to that value, or if the value is as short
+ * as a literal, such as 2.5. Its digits then follow from the object that it is in: one that the
+ * function received, a spread copy of one, an unchanged item of a list, or its only changed item.
  */
 
 import { types } from 'node:util';
-import { decimalOf, losesDigits, numbersIn, type Source } from './json-source.ts';
-import {
-  append,
-  fieldOf,
-  isContainer,
-  isOpaque,
-  isRecord,
-  type JsonRecord,
-  type JsonUpdate,
-  required,
-  stringify,
-} from './json-values.ts';
+import { decimalOf, losesDigits, numbersIn, parseSource, type Source } from './json-source.ts';
+import { fieldOf, isOpaque, type JsonRecord, required, stringify } from './json-values.ts';
+
+/** A value with at least this many significant digits is not a literal that equals it by chance. */
+const DISTINCTIVE_DIGITS_MIN = 15;
 
 type Writer = {
   /** The source of each object that the function received. */
   readonly sources: Map<unknown, Source>;
-  /** The stored numbers behind each value that JavaScript has rounded one of them to. */
-  readonly rounded: ReadonlyMap<unknown, ReadonlySet<string>>;
-  /** Fields keep their stored order unless it is set, because a schema reorders them. */
-  readonly isRaw: boolean;
+  /** The distinct stored numbers behind each value that JavaScript has rounded one of them to. */
+  readonly rounded: ReadonlyMap<unknown, readonly string[]>;
+  /** A property of each object around an ambiguous number. It holds an index into `marked`. */
+  readonly mark: symbol;
+  readonly marked: Source[];
 };
 
-/** Returns the result of the function, and its validated text. */
+/** The stored part that a value replaces, and whether the value is known to descend from it. */
+type Origin = { readonly source: Source | undefined; readonly isCertain: boolean };
+
+/** Returns the result of the function, and its text. @param stored valid JSON */
 export async function updateExactly<T>(
-  { source, read, parse, change }: JsonUpdate<T>,
-  isRaw: boolean,
+  stored: string,
+  change: (current: T) => Promise<T>,
 ): Promise<{ value: T; text: string }> {
-  const writer: Writer = { sources: new Map(), rounded: roundedNumbers(source), isRaw };
-  recordSources(writer, read, source);
-  const value = await change(read);
-  const text = required(write(writer, resolve(writer, value, ''), source, false), value);
-  if (isRaw || text !== source.text) await parse(text);
-  return { value, text };
+  const [source, current] = [parseSource(stored), JSON.parse(stored)];
+  const rounded = roundedNumbers(source);
+  const writer: Writer = { sources: new Map(), rounded, mark: Symbol('stored'), marked: [] };
+  recordSources(writer, current, source);
+  const value = await change(current);
+  const text = required(write(writer, resolve(value, ''), { source, isCertain: true }), value);
+  if (writer.marked.length > 0) unmark(writer, value);
+  return { value, text: text === source.text ? stored : text };
 }
 
 function roundedNumbers(source: Source): Writer['rounded'] {
   const texts = numbersIn(source);
-  const rounded = new Map<number, Set<string>>();
-  for (const text of texts) if (losesDigits(text)) rounded.set(Number(text), new Set());
-  for (const text of texts) rounded.get(Number(text))?.add(decimalOf(text));
-  return rounded;
+  const rounded = new Map<number, Map<string, string>>();
+  for (const text of texts) {
+    // JavaScript writes an integer of 22 digits with an exponent, which others read as a float.
+    if (losesDigits(text) || /^-?\d{22,}$/.test(text)) rounded.set(Number(text), new Map());
+  }
+  for (const text of texts) rounded.get(Number(text))?.set(decimalOf(text), text);
+  return new Map([...rounded].map(([value, spellings]) => [value, [...spellings.values()]]));
 }
 
-function recordSources(writer: Writer, value: unknown, source: Source): void {
-  if (!isContainer(value)) return;
-  writer.sources.set(value, source);
-  for (const [name, part] of source.fields ?? source.items!.entries()) {
-    recordSources(writer, value[name], part);
+function isDistinctive(value: number): boolean {
+  if (Math.abs(value) > Number.MAX_SAFE_INTEGER) return true;
+  return value.toExponential().replace(/e.*|\D/g, '').length >= DISTINCTIVE_DIGITS_MIN;
+}
+
+/** Returns true if the value is or contains an ambiguous number. */
+function recordSources(writer: Writer, value: unknown, source: Source): boolean {
+  const parts = source.fields ?? source.items?.entries();
+  if (parts === undefined) {
+    const texts = writer.rounded.get(value);
+    return texts !== undefined && (texts.length > 1 || !isDistinctive(value as number));
   }
+  writer.sources.set(value, source);
+  let isAmbiguous = false;
+  for (const [name, part] of parts) {
+    if (recordSources(writer, (value as JsonRecord)[name], part)) isAmbiguous = true;
+  }
+  if (isAmbiguous && source.fields) {
+    Reflect.set(value as object, writer.mark, writer.marked.push(source) - 1);
+  }
+  return isAmbiguous;
+}
+
+function unmark(writer: Writer, value: unknown): void {
+  if (!hasFields(value)) return;
+  Reflect.deleteProperty(value, writer.mark);
+  if (typeof value.toJSON === 'function') return;
+  for (const part of Object.values(value)) unmark(writer, part);
+}
+
+/** Returns the stored part that a value is, or is a spread copy of. */
+function ownSource({ sources, mark, marked }: Writer, value: unknown): Source | undefined {
+  return sources.get(value) ?? marked[Object(value)[mark]];
 }
 
 /**
- * In the raw mode, returns what JSON.stringify would write in the place of a value. A number inside
- * a wrapper would otherwise escape the check of its digits.
+ * Returns what JSON.stringify would write in the place of a value. A number inside a wrapper would
+ * otherwise lose its digits.
  */
-function resolve({ isRaw }: Writer, value: unknown, name: string): unknown {
-  if (!isRaw) return value;
+function resolve(value: unknown, name: string): unknown {
   const { toJSON } = Object(value);
   const plain: unknown = typeof toJSON === 'function' ? toJSON.call(value, name) : value;
   return types.isBoxedPrimitive(plain) ? Object(plain).valueOf() : plain;
 }
 
-/** Returns true if a resolved value is written field by field. */
-function hasFields({ isRaw }: Writer, value: unknown): value is JsonRecord {
-  if (!isRaw) return isRecord(value);
+/** Returns true if a resolved value is written field by field, or item by item. */
+function hasFields(value: unknown): value is JsonRecord {
   const isLiteral = (JSON as { isRawJSON?: (value: unknown) => boolean }).isRawJSON?.(value);
   return typeof value === 'object' && value !== null && !isLiteral && !isOpaque(value);
 }
 
-/** Returns undefined if JSON omits the value. @param place the stored part that it replaces */
-function write(
-  writer: Writer,
-  value: unknown,
-  place: Source | undefined,
-  isInList: boolean,
-): string | undefined {
-  const own = writer.sources.get(value);
-  if (Array.isArray(value)) return writeItems(writer, value, own ?? place);
-  if (hasFields(writer, value)) {
-    // A new object in a list must not take the field order of the item that had its position.
-    const source = own ?? (isInList && !writer.isRaw ? undefined : place);
-    return writeFields(writer, value, source, isInList);
-  }
-  const isKept = place !== undefined && isScalar(place) && JSON.parse(place.text) === value;
-  const stored = writer.rounded.get(value);
-  if (stored && stored.size > 1) {
-    const remedy = 'edit the value through client.text()';
-    throw new Error(`JavaScript rounds several stored numbers to ${value}: ${remedy}`);
-  }
-  if (stored && !isKept) {
-    const remedy = 'leave it in its field, and modify the received objects in place';
-    throw new Error(`a stored number that JavaScript rounds to ${value} has moved: ${remedy}`);
-  }
-  return isKept ? place.text : stringify(value);
+/** Returns undefined if JSON omits the value. */
+function write(writer: Writer, value: unknown, replaced: Origin): string | undefined {
+  if (!hasFields(value)) return writeScalar(writer, value, replaced);
+  const own = ownSource(writer, value);
+  const origin = own === undefined ? replaced : { source: own, isCertain: true };
+  if (Array.isArray(value)) return writeItems(writer, value, origin);
+  return writeFields(writer, value, origin);
 }
 
-function writeFields(
-  writer: Writer,
-  record: JsonRecord,
-  source: Source | undefined,
-  isInList: boolean,
-): string {
-  const stored = [...(source?.fields?.keys() ?? [])];
+function writeScalar(writer: Writer, value: unknown, origin: Origin): string | undefined {
+  const { source, isCertain } = origin;
+  const isKept = source !== undefined && isScalar(source) && JSON.parse(source.text) === value;
+  const texts = writer.rounded.get(value) ?? [];
+  if (isKept && (isCertain || texts.length < 2)) return source.text;
+  if (texts.length === 0 || (!isKept && !isDistinctive(value as number))) return stringify(value);
+  if (texts.length === 1) return texts[0];
+  throw new Error(
+    `JavaScript rounds several stored numbers to ${value}, and the result does not show which ` +
+      'one it has: keep or spread the object that the number is in, or edit the value through ' +
+      'client.text()',
+  );
+}
+
+function writeFields(writer: Writer, record: JsonRecord, { source, isCertain }: Origin): string {
   const parts: string[] = [];
-  let isSame = source?.fields !== undefined;
-  for (const name of new Set([...(writer.isRaw ? [] : stored), ...Object.keys(record)])) {
-    const place = source?.fields?.get(name);
-    const text = write(writer, resolve(writer, fieldOf(record, name), name), place, isInList);
+  let isSame = true;
+  for (const name of Object.keys(record)) {
+    const field = source?.fields?.get(name);
+    const text = write(writer, resolve(fieldOf(record, name), name), { source: field, isCertain });
     if (text === undefined) continue;
-    isSame &&= text === place?.text;
+    isSame &&= text === field?.text;
     parts.push(`${JSON.stringify(name)}:${text}`);
   }
-  return isSame && parts.length === stored.length ? source!.text : `{${parts}}`;
+  return isSame && parts.length === source?.fields?.size ? source.text : `{${parts}}`;
 }
 
-function writeItems(writer: Writer, items: readonly unknown[], source: Source | undefined): string {
-  const stored = source?.items ?? [];
-  const scalars = new Map<unknown, Source[]>();
-  for (const item of stored.filter(isScalar).reverse()) {
-    append(scalars, JSON.parse(item.text), item);
-  }
-  const texts = Array.from(items, (given, at) => {
-    const item = resolve(writer, given, `${at}`);
-    const place =
-      Array.isArray(item) || hasFields(writer, item) ? stored[at] : scalars.get(item)?.pop();
-    return write(writer, item, place, true) ?? 'null';
+function writeItems(writer: Writer, given: readonly unknown[], list: Origin): string {
+  const stored = list.source?.items ?? [];
+  const items = Array.from(given, (item, at) => resolve(item, `${at}`));
+  const equals = equalItems(writer, items, stored);
+  const isInPlace = (item: unknown, at: number): boolean =>
+    (ownSource(writer, item) ?? equals.get(at)?.source) === stored[at];
+  const hasOneChange =
+    items.length === stored.length && items.filter(isInPlace).length === items.length - 1;
+  const texts = items.map((item, at) => {
+    const { source, isCertain } = equals.get(at) ?? { source: stored[at], isCertain: hasOneChange };
+    return write(writer, item, { source, isCertain: isCertain && list.isCertain }) ?? 'null';
   });
   const isSame = texts.length === stored.length && stored.every((s, at) => s.text === texts[at]);
-  return source?.items && isSame ? source.text : `[${texts}]`;
+  return list.source?.items && isSame ? list.source.text : `[${texts}]`;
+}
+
+/**
+ * Pairs the items that have no source of their own with equal stored ones, in order. Items that
+ * look alike are paired with certainty only if none was added or removed.
+ */
+function equalItems(
+  writer: Writer,
+  items: readonly unknown[],
+  stored: readonly Source[],
+): Map<number, Origin> {
+  const owned = new Set(items.map((item) => ownSource(writer, item)));
+  const groups = new Map<unknown, { sources: Source[]; positions: number[] }>();
+  const groupOf = (value: unknown) => {
+    const key = typeof value === 'number' ? value : JSON.stringify(value);
+    if (!groups.has(key)) groups.set(key, { sources: [], positions: [] });
+    return groups.get(key)!;
+  };
+  for (const source of stored) {
+    if (!owned.has(source)) groupOf(JSON.parse(source.text)).sources.push(source);
+  }
+  for (const [at, item] of items.entries()) {
+    if (ownSource(writer, item) === undefined) groupOf(item).positions.push(at);
+  }
+  const origins = new Map<number, Origin>();
+  for (const { sources, positions } of groups.values()) {
+    if (sources.length === 0) continue;
+    const isCertain = sources.length === positions.length;
+    for (const [n, at] of positions.entries()) origins.set(at, { source: sources[n], isCertain });
+  }
+  return origins;
 }
 
 function isScalar({ fields, items }: Source): boolean {

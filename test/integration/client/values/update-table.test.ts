@@ -7,11 +7,9 @@ import { CELLS } from '../../../support/client/values/update-table.ts';
 
 t.test('an edit has the effect that it has on the complete stored value', async (t) => {
   const wrong: string[] = [];
-  for (const { name, run, callsMax, isRefused } of CELLS) {
-    let calls = 0;
-    const outcome = await run({ createCollection, jsonCodec }, () => calls++);
+  for (const { name, run, isRefused } of CELLS) {
+    const outcome = await run({ createCollection, jsonCodec });
     if (outcome !== (isRefused ? 'refused' : 'right')) wrong.push(`${name}: ${outcome}`);
-    else if (calls > callsMax) wrong.push(`${name}: ${calls} calls`);
   }
   t.strictSame(wrong.slice(0, 10), [], `${wrong.length} of ${CELLS.length} cells are wrong`);
 });

@@ -1,10 +1,9 @@
-/** `update` guesses nothing with `raw`, or if the stored value is read unchanged. */
+/** `update` stores exactly what its function returns, or throws. */
 
 import { randomUUID } from 'node:crypto';
 import t from 'tap';
 import { z } from 'zod';
 import { updated } from '../../../support/client/values/updated.ts';
-import { clusterFor } from '../../../support/test-cluster.ts';
 
 const RAW = { raw: true };
 const MS = z.number().transform((seconds) => seconds * 1_000);
@@ -56,7 +55,7 @@ t.test('raw passes the stored JSON once, and stores the result', async (t) => {
   );
 });
 
-t.test('raw sees a rounded number through every wrapper', async (t) => {
+t.test('a rounded number keeps its digits inside every wrapper', async (t) => {
   const n = '9007199254740993';
   const run = (text, change) => updated(text, change, undefined, RAW);
   const wrappers = [
@@ -71,16 +70,10 @@ t.test('raw sees a rounded number through every wrapper', async (t) => {
   for (const wrap of wrappers) {
     t.equal(await run(`{"n":${n}}`, wrap), `{"n":${n}}`);
     t.equal(await run(`[{"n":${n}}]`, ([old]) => [wrap(old), 1]), `[{"n":${n}},1]`);
-    await t.rejects(
-      run(`{"m":${n}}`, ({ m }) => wrap({ n: m })),
-      /has moved/,
-    );
+    t.equal(await run(`{"m":${n}}`, ({ m }) => wrap({ n: m })), `{"n":${n}}`);
   }
   t.equal(await run(`[1,${n}]`, (old) => [Object(old[1])]), `[${n}]`);
-  await t.rejects(
-    run(`[${n}]`, (old) => Float64Array.from(old)),
-    /has moved/,
-  );
+  t.equal(await run(`[${n}]`, (old) => Float64Array.from(old)), `{"0":${n}}`);
   const others = [new Date(0), Buffer.from('a'), Object('s'), /x/, null, JSON.rawJSON(n), () => {}];
   t.equal(await run('[]', () => others), JSON.stringify(others));
   await t.rejects(
@@ -89,27 +82,46 @@ t.test('raw sees a rounded number through every wrapper', async (t) => {
   );
 });
 
-t.test('raw keeps the digits of a rounded number, or refuses', async (t) => {
-  const run = (text, change) => updated(text, change, undefined, RAW);
-  for (const n of ['9007199254740993', '0.1000000000000000000001', '1e400', '1e-400']) {
-    t.equal(await run(`[{"n":${n}}]`, ([a]) => [{ ...a, m: 1 }]), `[{"n":${n},"m":1}]`);
-    t.equal(await run(`[{"n":${n}},{}]`, (old) => old.reverse()), `[{},{"n":${n}}]`);
-    t.equal(await run(`[1,${n}]`, (old) => old.slice(1)), `[${n}]`);
-    t.equal(await run(`{"n":${n}}`, () => ({ n: 1 })), '{"n":1}');
+for (const options of [undefined, RAW]) {
+  const run = (text, change) => updated(text, change, undefined, options);
+  const mode = options ? 'with raw' : 'without raw';
+
+  t.test(`a rounded number keeps its digits ${mode}`, async (t) => {
+    for (const n of ['9007199254740993', '0.1000000000000000000001', '1e400', '1e-400']) {
+      t.equal(await run(`[{"n":${n}}]`, ([a]) => [0, { ...a, m: 1 }]), `[0,{"n":${n},"m":1}]`);
+      t.equal(await run(`[{"n":${n}},{}]`, (old) => old.reverse()), `[{},{"n":${n}}]`);
+      t.equal(await run(`[1,${n}]`, (old) => old.slice(1)), `[${n}]`);
+      t.equal(await run(`{"n":${n}}`, () => ({ n: 1 })), '{"n":1}');
+    }
+    for (const n of ['9007199254740993', '0.12345678901234567890123', '1e400', `${10n ** 21n}`]) {
+      t.equal(await run(`{"n":${n}}`, (old) => ({ m: old.n })), `{"m":${n}}`);
+      t.equal(await run(`[${n}]`, (old) => [...old, ...old]), `[${n},${n}]`);
+    }
+    const text = await run('{"n":1e-400}', (old) => ({ ...old, m: 0 }));
+    t.equal(text, '{"n":1e-400,"m":0}', 'a literal that equals it does not get them');
+  });
+
+  t.test(`numbers that round alike are never confused ${mode}`, async (t) => {
+    const [a, b] = ['9007199254740992', '9007199254740993'];
+    t.equal(await run(`{"a":${a},"b":${b}}`, (old) => ({ b: old.b })), `{"b":${b}}`);
+    t.equal(await run(`[${a},${b}]`, (old) => [0, ...old]), `[0,${a},${b}]`);
+    const items = `[{"id":${a},"done":true},{"id":${b},"done":false}]`;
+    const finish = (old) => [{ ...old[1], done: true }];
+    t.equal(await run(items, finish), `[{"id":${b},"done":true}]`);
+    const result: object[] = [];
+    await run(items, (old) => result.push(...finish(old)) && result);
+    t.strictSame(Reflect.ownKeys(result[0]!), ['id', 'done']);
+    const unclear = /several stored numbers.*client.text/;
     await t.rejects(
-      run(`{"n":${n}}`, (old) => ({ m: old.n })),
-      /has moved: leave it/,
+      run(`[${a},${b}]`, (old) => old.slice(1)),
+      unclear,
     );
     await t.rejects(
-      run(`[${n}]`, (old) => [...old, Number(n)]),
-      /has moved/,
+      run(items, (old) => old.reverse().map(({ id }) => ({ id }))),
+      unclear,
     );
-  }
-  await t.rejects(
-    run('[9007199254740992,9007199254740993]', (old) => old.slice(1)),
-    /several stored numbers.*client.text/,
-  );
-});
+  });
+}
 
 t.test('a value that is read unchanged is validated once, and so is the result', async (t) => {
   const calls: string[] = [];
@@ -117,38 +129,53 @@ t.test('a value that is read unchanged is validated once, and so is the result',
     .array(z.object({ a: z.number(), b: z.number() }))
     .refine(() => calls.push('schema'));
   const change = ([item]) => calls.push('change') && [{ ...item }, Object.assign(item, { a: 3 })];
-  t.equal(await updated('[{"b":1.0,"a":2}]', change, schema), '[{"a":2,"b":1},{"b":1.0,"a":3}]');
+  t.equal(await updated('[{"b":1.0,"a":2}]', change, schema), '[{"b":1.0,"a":2},{"b":1.0,"a":3}]');
   t.strictSame(calls, ['schema', 'change', 'schema']);
 });
 
-t.test('a function that uses up a pending amount does not lose it in a later call', async (t) => {
-  const schema = z.object({
-    l: z.array(z.object({ id: z.number(), n: z.number() })),
-    t: z.number(),
-  });
-  const pending = [10];
-  const change = ({ l, t }) => ({
-    l: l.map((each) => ({ ...each, n: 0 })),
-    t: t + (pending.pop() ?? 0),
-  });
-  const stored = '{"l":[{"id":1,"n":1,"h":1},{"id":2,"n":2,"h":2}],"t":100}';
-  t.equal(JSON.parse(await updated(stored, change, schema)).t, 110);
+t.test('without raw, a schema that alters the stored value stops the update', async (t) => {
+  const cases = [
+    ['{"n":1,"owner":"x"}', z.object({ n: z.number() })],
+    ['{}', z.object({ on: z.boolean().default(true) })],
+    ['"owner"', z.literal('user').catch('user')],
+    ['["a",""]', z.array(z.string()).transform((all) => all.filter(Boolean))],
+    ['[2,1]', z.array(z.number()).transform((all) => all.sort())],
+    ['"2020-01-01"', z.coerce.date()],
+    ['5', MS],
+  ] as const;
+  for (const [stored, schema] of cases) {
+    await t.rejects(
+      updated(stored, () => t.fail('the function runs'), schema),
+      {
+        name: 'InvalidValueError',
+        message: /alters the stored value.*pass \{ raw: true \}/,
+      },
+    );
+  }
 });
 
-t.test('only a guess causes a warning, once per collection', async (t) => {
-  const { client } = await clusterFor(t, 1);
-  const warnings = t.capture(process, 'emitWarning');
-  const count = (prefix, schema, options?) =>
-    client.json(prefix, { schema }).update('k', (old = 0) => old + 1, options);
-  await Promise.all([1, 2, 3].map(() => count('a/', MS, { raw: true, ttlSeconds: 600 })));
-  t.equal((await count('a/', z.number())).value, 4);
-  t.not((await client.get('a/k'))!.lease, 0n);
-  t.strictSame(warnings.args(), []);
-  for (const prefix of ['a/', 'a/', 'b/', 'b/']) await count(prefix, MS);
-  t.strictSame(
-    warnings.args().map(([text, { code }]) => [/"(.*)".*raw: true/.exec(text)?.[1], code]),
-    ['a/', 'b/'].map((prefix) => [prefix, 'KVORUM_UPDATE_GUESSES']),
-  );
+t.test('without raw, a result that would be read as another value is not stored', async (t) => {
+  // The schema happens to leave 0 unchanged, and never sees a missing value.
+  for (const stored of ['0', undefined]) {
+    const add = (amount = 0) => amount + 1_000;
+    await t.rejects(updated(stored, add, MS), /alters the new value.*pass \{ raw: true \}/);
+    t.equal(await updated(stored, add, MS, RAW), '1000');
+  }
+});
+
+t.test('untouched fields keep their text', async (t) => {
+  const text = '{"id":9007199254740993,"__proto__":{ "a\\"]": [1.0] },"n":0}';
+  t.equal(await updated(text, (old) => ({ ...old, n: 1 }), undefined), text.replace(':0', ':1'));
+  t.equal(await updated(` ${text} `, (old) => old, undefined), ` ${text} `);
+  t.equal(await updated(text, () => ({ n: null, gone: undefined }), undefined), '{"n":null}');
+});
+
+t.test('an error of the function reaches the caller as it is', async (t) => {
+  const error = new RangeError('mine');
+  for (const stored of ['1', undefined]) {
+    const failing = updated(stored, () => Promise.reject(error), undefined);
+    t.equal(await failing.catch((thrown) => thrown), error);
+  }
 });
 
 t.test('a round integer in a copied item gets no exponent', async (t) => {

@@ -1,7 +1,7 @@
 /**
  * The table that specifies `update`: styles of editing a list, crossed with schemas, with stored
  * numbers and with the place of the list. The right result of a cell is that of the same edit on
- * the complete stored value. It may also store the schema's defaults, as 0.5 did.
+ * the complete stored value.
  */
 
 import { isDeepStrictEqual } from 'node:util';
@@ -23,11 +23,9 @@ export type Outcome = 'right' | 'refused' | `stored ${string}`;
 /** One combination. */
 export type Cell = {
   readonly name: string;
-  /** How often `update` may call the function. */
-  readonly callsMax: number;
-  /** Only marks on single values could trace this edit, so `update` refuses it. */
+  /** The schema alters the value, or the result does not show which of two numbers it has. */
   readonly isRefused: boolean;
-  readonly run: (library: Library, onCall?: () => void) => Promise<Outcome>;
+  readonly run: (library: Library) => Promise<Outcome>;
 };
 
 type Item = {
@@ -52,18 +50,14 @@ const FIELDS = {
 
 const MS = z.number().transform((seconds) => seconds * 1_000);
 
-const ITEM_SCHEMAS = {
-  'no schema': undefined,
-  stripping: z.object(FIELDS),
-  defaults: z.looseObject({ ...FIELDS, on: z.boolean().default(true) }),
-  'defaults that hide nothing': z.looseObject({
-    ...FIELDS,
-    id: z.string().toLowerCase(),
-    home: z.looseObject({}),
-    on: z.boolean().default(true),
-  }),
-  transforms: z.looseObject({ ...FIELDS, wait: MS, retries: z.array(MS) }),
-  'all three': z.object({ ...FIELDS, wait: MS, retries: z.array(MS), on: MS.prefault(1) }),
+const ALTERING = z.object({ ...FIELDS, wait: MS, retries: z.array(MS), on: MS.prefault(1) });
+
+/** The schema of an item, and the options of `update`. */
+const MODES: Record<string, readonly [z.ZodType | undefined, UpdateOptions]> = {
+  'no schema': [undefined, {}],
+  'a schema that only validates': [z.looseObject({ ...FIELDS, home: z.looseObject({}) }), {}],
+  'a schema that alters': [ALTERING, {}],
+  raw: [ALTERING, { raw: true }],
 };
 
 /** The sizes of the three items. */
@@ -157,17 +151,21 @@ const EDITS: Record<string, Edit> = {
   ),
 };
 
+/** The edits that rebuild and change several items, so that their origins are lost. */
+const REBUILDING = ['literals with the fields of the items', 'structuredClone: swap the IDs'];
+
 /** Runs `update` on a stored text. Returns the text that it writes, if any. */
 export async function writtenBy<T>(
   { createCollection, jsonCodec }: Library,
-  text: string,
+  text: string | undefined,
   change: (old: T) => unknown,
   schema?: Schema<T>,
   options?: UpdateOptions,
 ): Promise<string | undefined> {
   let written: string | undefined;
   const client = {
-    get: async () => ({ value: Buffer.from(text), modRevision: 1 }),
+    get: async () =>
+      text === undefined ? undefined : { value: Buffer.from(text), modRevision: 1 },
     compareAndSwap: async (_key: string, _expected: unknown, bytes: Buffer) => {
       written = String(bytes);
       return { succeeded: true, revision: 2 };
@@ -193,36 +191,18 @@ async function outcomeOf(
   text: string,
   change: (old: never) => unknown,
   schema: Schema<unknown> | undefined,
-  onCall?: () => void,
+  options: UpdateOptions,
 ): Promise<Outcome> {
   const right = change(parseExactly(text));
   try {
-    const counted = (old: unknown): unknown => {
-      onCall?.();
-      return change(old as never);
-    };
-    const written = await writtenBy(library, text, counted, schema);
-    const bare = written?.replaceAll(',"on":true', '');
+    const written = await writtenBy(library, text, change as never, schema, options);
     const isNeeded = !isDeepStrictEqual(right, parseExactly(text));
-    // A copy of an item looks as if the function had assigned its defaults.
-    const mayWrite = isNeeded || (bare !== written && makesObjects(change, text));
-    const isRight = mayWrite ? isDeepStrictEqual(parseExactly(bare ?? text), right) : !written;
+    const isRight = isNeeded ? isDeepStrictEqual(parseExactly(written ?? text), right) : !written;
     return isRight ? 'right' : `stored ${written ?? 'nothing'}`;
   } catch (error) {
     if ((error as Error).name !== 'InvalidValueError') throw error;
     return 'refused';
   }
-}
-
-/** Returns true if the result of an edit has an object, below its root, that it did not receive. */
-function makesObjects(change: (old: never) => unknown, text: string): boolean {
-  const objectsIn = (value: object): object[] =>
-    Object.values(value)
-      .filter((part) => typeof part === 'object')
-      .flatMap((part) => [...(Array.isArray(part) ? [] : [part]), ...objectsIn(part)]);
-  const old = parseExactly(text);
-  const received = new Set(objectsIn(old));
-  return objectsIn(change(old) as object).some((object) => !received.has(object));
 }
 
 function storedList(sizes: readonly string[]): string {
@@ -236,7 +216,7 @@ function storedList(sizes: readonly string[]): string {
 
 /** All combinations. */
 export const CELLS: readonly Cell[] = Object.entries(EDITS).flatMap(([style, edit]) =>
-  Object.entries(ITEM_SCHEMAS).flatMap(([kind, item]) =>
+  Object.entries(MODES).flatMap(([kind, [item, options]]) =>
     Object.entries(NUMBERS).flatMap(([numbers, sizes]): Cell[] => {
       const [name, text, list] = [
         `${style}; ${kind}; ${numbers}`,
@@ -245,21 +225,15 @@ export const CELLS: readonly Cell[] = Object.entries(EDITS).flatMap(([style, edi
       ];
       const inField = (old: { items: Item[] }) => ({ ...old, items: edit(old.items) });
       const outer = list && z.object({ items: list });
-      const transforms = kind === 'transforms' || kind === 'all three';
-      const rounds = numbers !== 'small numbers' && numbers !== 'large integers';
-      const hides = kind !== 'no schema' && kind !== 'defaults that hide nothing';
-      const callsMax = (hides || rounds) && makesObjects(edit, text) ? 2 : 1;
-      const isRefused =
-        (style === 'copy a field between items' && transforms) ||
-        (style === 'literals with the fields of the items' && (transforms || rounds));
       const field = `{"items":${text},"version":2}`;
-      const cell = { callsMax, isRefused };
+      const isUnclear = numbers.includes(' that round ') && REBUILDING.includes(style);
+      const cell = { isRefused: kind === 'a schema that alters' || isUnclear };
       return [
-        { ...cell, name, run: (library, onCall) => outcomeOf(library, text, edit, list, onCall) },
+        { ...cell, name, run: (library) => outcomeOf(library, text, edit, list, options) },
         {
           ...cell,
           name: `${name}; in a field`,
-          run: (library, onCall) => outcomeOf(library, field, inField, outer, onCall),
+          run: (library) => outcomeOf(library, field, inField, outer, options),
         },
       ];
     }),
