@@ -62,7 +62,12 @@ export type CallKind = (typeof CallKind)[keyof typeof CallKind];
 export type CallTurn<LinkType> = {
   readonly call: Call<LinkType>;
   /** The keys that it may change. */
-  readonly spans: readonly Span[];
+  spans: readonly Span<CallTurn<LinkType>>[];
+  /** It no longer waits for an earlier write of its keys, and is not done. */
+  isActive: boolean;
+  /** Its neighbours among the active writes. */
+  older: CallTurn<LinkType> | undefined;
+  newer: CallTurn<LinkType> | undefined;
   /** It is queued or sent on a link. */
   isInFlight: boolean;
 };

@@ -16,11 +16,13 @@
 import { type Command, FrameType } from '../../../include/rpc.ts';
 import type { Clock } from '../../base/clock.ts';
 import { Ring } from '../../base/ring.ts';
-import { CallState, type CallTurn, copyBuffers } from './call.ts';
+import { CallState, type CallTurn, copyBuffers, writeOf } from './call.ts';
 import type { Link, LinkCall } from './link.ts';
 import { spansOf, WrittenKeys } from './written-keys.ts';
 
 type Turn = CallTurn<Link>;
+
+const NO_SPANS: Turn['spans'] = [];
 
 /** What the order needs of the dispatcher. */
 export type WriteOrderOwner = {
@@ -34,8 +36,9 @@ export class WriteOrder {
   readonly #owner: WriteOrderOwner;
   /** Oldest first. A write that is done stays until it is the oldest. */
   readonly #waiting: Ring<Turn> = new Ring();
-  /** Oldest first. */
-  readonly #active: Set<Turn> = new Set();
+  /** The ends of the list of active writes. */
+  #oldest: Turn | undefined = undefined;
+  #newest: Turn | undefined = undefined;
   readonly #keys: WrittenKeys<Turn> = new WrittenKeys();
   /** The active write that the oldest waiting one waits for. */
   #blocker: Turn | undefined = undefined;
@@ -55,7 +58,7 @@ export class WriteOrder {
 
   /** The oldest active write, which any held write waits for. */
   get oldest(): LinkCall | undefined {
-    return this.#active.values().next().value?.call;
+    return this.#oldest?.call;
   }
 
   /** True if `advance` may have writes to send. */
@@ -65,11 +68,22 @@ export class WriteOrder {
 
   /** Dispatches a new write, or holds it behind earlier ones. */
   add(call: LinkCall, write: Command): void {
-    const turn: Turn = { call, spans: spansOf(write), isInFlight: false };
+    const turn: Turn = {
+      call,
+      spans: NO_SPANS,
+      isActive: false,
+      older: undefined,
+      newer: undefined,
+      isInFlight: false,
+    };
+    turn.spans = spansOf(write, turn);
     call.turn = turn;
     if (this.#waiting.count === 0) this.#blocker = this.#keys.blockerOf(turn.spans);
     const waits = this.#waiting.count > 0 || this.#blocker !== undefined;
-    if (waits || this.#isPaused) copyBuffers(call);
+    if (waits || this.#isPaused) {
+      copyBuffers(call);
+      turn.spans = spansOf(writeOf(call.request)!, turn);
+    }
     if (!waits) return this.#activate(turn);
     this.#waiting.push(turn);
     this.#owner.hold(call);
@@ -105,7 +119,7 @@ export class WriteOrder {
   /** Removes a write that is done. Call `advance` afterwards. */
   remove(turn: Turn): void {
     this.#land(turn);
-    if (this.#active.delete(turn)) this.#keys.delete(turn.spans);
+    if (turn.isActive) this.#deactivate(turn);
     if (turn === this.#blocker || turn === this.#waiting.peek()) this.#blocker = undefined;
   }
 
@@ -135,7 +149,7 @@ export class WriteOrder {
    */
   extendTimeout(turn: Turn): void {
     const { call } = turn;
-    if (!this.#active.has(turn)) call.startedMs = Math.max(call.startedMs, this.#progressMs);
+    if (!turn.isActive) call.startedMs = Math.max(call.startedMs, this.#progressMs);
   }
 
   #activateWaiting(): void {
@@ -151,9 +165,25 @@ export class WriteOrder {
   }
 
   #activate(turn: Turn): void {
-    this.#active.add(turn);
-    this.#keys.add(turn.spans, turn);
+    turn.isActive = true;
+    turn.older = this.#newest;
+    if (this.#newest === undefined) this.#oldest = turn;
+    else this.#newest.newer = turn;
+    this.#newest = turn;
+    this.#keys.add(turn.spans);
     this.#owner.dispatch(turn.call);
+  }
+
+  #deactivate(turn: Turn): void {
+    const { older, newer } = turn;
+    if (older === undefined) this.#oldest = newer;
+    else older.newer = newer;
+    if (newer === undefined) this.#newest = older;
+    else newer.older = older;
+    turn.isActive = false;
+    turn.older = undefined;
+    turn.newer = undefined;
+    this.#keys.delete(turn.spans);
   }
 
   #land(turn: Turn): void {
@@ -165,7 +195,9 @@ export class WriteOrder {
 
   #resume(): void {
     this.#isPaused = false;
-    for (const turn of [...this.#active]) {
+    const active: Turn[] = [];
+    for (let turn = this.#oldest; turn !== undefined; turn = turn.newer) active.push(turn);
+    for (const turn of active) {
       this.#owner.dispatch(turn.call);
       // The next write may already have a sequence number, and would pass this one.
       if (turn.call.state === CallState.Waiting) this.pause(turn);

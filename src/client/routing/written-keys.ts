@@ -1,97 +1,134 @@
-/** Finds the write in progress that changes the same keys as another one. */
+/**
+ * Finds the write in progress that changes the same keys as another one.
+ *
+ * Single keys are in a hash table with chains. A Map would more than double the CPU time of a put,
+ * for the reason that base/bag.ts gives. Keys with the same hash count as equal, which at worst
+ * makes a write wait.
+ */
 
-import { OpKind, type TxnRequest } from '../../../include/kvstore.ts';
+import { FROM_KEY, NO_RANGE_END, OpKind, type TxnRequest } from '../../../include/kvstore.ts';
 import { type Command, FrameType } from '../../../include/rpc.ts';
 
 /** Maximum number of ranges in progress, because each new write is compared with all of them. */
 const RANGES_MAX = 64;
 
-/** A range of keys as Latin-1, which sorts like the bytes. Without `end`, it has no upper bound. */
-type Range = { readonly start: string; readonly end: string | undefined };
+/** The size of the hash table, a power of two. */
+const BUCKET_COUNT = 4_096;
 
-/** A key as Latin-1, or a range of keys. */
-export type Span = string | Range;
+/** A key or a range that a write may change. */
+export type Span<Write> = {
+  readonly key: Buffer;
+  readonly rangeEnd: Buffer;
+  readonly hash: number;
+  readonly write: Write;
+  /** The next key of its bucket. */
+  next: Span<Write> | undefined;
+};
 
-/** Returns the keys that a write may put or delete. A v2 path counts as a key. */
-export function spansOf(write: Command): Span[] {
-  switch (write.type) {
+/** Returns the keys that a command may put or delete. A v2 path counts as a key. */
+export function spansOf<Write>(command: Command, write: Write): Span<Write>[] {
+  switch (command.type) {
     case FrameType.Put:
-      return [write.body.key.toString('latin1')];
+      return [createSpan(command.body.key, NO_RANGE_END, write)];
     case FrameType.DeleteRange:
-      return [spanOf(write.body)];
+      return [createSpan(command.body.key, command.body.rangeEnd, write)];
     case FrameType.Txn:
-      return txnSpans(write.body);
+      return txnSpans(command.body, write);
     case FrameType.V2Write: {
-      const { path, isRecursive } = write.body;
-      const key = Buffer.from(path).toString('latin1');
-      return [isRecursive ? { start: key, end: `${key}\xff` } : key];
+      const path = Buffer.from(command.body.path);
+      const end = command.body.isRecursive ? Buffer.from([...path, 0xff]) : NO_RANGE_END;
+      return [createSpan(path, end, write)];
     }
     default:
       return [];
   }
 }
 
-/** The keys of the writes in progress. No two writes share a key. */
+/** The keys of the writes in progress. */
 export class WrittenKeys<Write> {
-  readonly #keys: Map<string, Write> = new Map();
-  readonly #ranges: Map<Range, Write> = new Map();
+  readonly #buckets: (Span<Write> | undefined)[] = [];
+  readonly #ranges: Span<Write>[] = [];
 
   /** Returns a write that must end before these keys can be added, or undefined if none must. */
-  blockerOf(spans: readonly Span[]): Write | undefined {
+  blockerOf(spans: readonly Span<Write>[]): Write | undefined {
     for (const span of spans) {
-      const blocker = typeof span === 'string' ? this.#writerOf(span) : this.#writerIn(span);
-      if (blocker !== undefined) return blocker;
+      const blocker = isRange(span) ? this.#findIn(span) : this.#find(span);
+      if (blocker !== undefined) return blocker.write;
     }
     return undefined;
   }
 
-  add(spans: readonly Span[], write: Write): void {
+  add(spans: readonly Span<Write>[]): void {
+    const buckets = this.#buckets;
+    while (buckets.length < BUCKET_COUNT) buckets.push(undefined);
     for (const span of spans) {
-      if (typeof span === 'string') this.#keys.set(span, write);
-      else this.#ranges.set(span, write);
+      if (isRange(span)) this.#ranges.push(span);
+      else {
+        span.next = buckets[bucketOf(span)];
+        buckets[bucketOf(span)] = span;
+      }
     }
   }
 
   /** @param spans those that were passed to `add` */
-  delete(spans: readonly Span[]): void {
+  delete(spans: readonly Span<Write>[]): void {
     for (const span of spans) {
-      if (typeof span === 'string') this.#keys.delete(span);
-      else this.#ranges.delete(span);
+      if (isRange(span)) this.#ranges.splice(this.#ranges.indexOf(span), 1);
+      else this.#unlink(span);
     }
   }
 
-  #writerOf(key: string): Write | undefined {
-    if (this.#ranges.size > 0) {
-      for (const [range, write] of this.#ranges) if (contains(range, key)) return write;
+  #unlink(span: Span<Write>): void {
+    let before = this.#buckets[bucketOf(span)]!;
+    if (before === span) this.#buckets[bucketOf(span)] = span.next;
+    else {
+      while (before.next !== span) before = before.next!;
+      before.next = span.next;
     }
-    return this.#keys.get(key);
   }
 
-  #writerIn(range: Range): Write | undefined {
-    for (const [other, write] of this.#ranges) {
-      const overlaps = contains(range, other.start) || contains(other, range.start);
-      if (overlaps || this.#ranges.size >= RANGES_MAX) return write;
+  #find(single: Span<Write>): Span<Write> | undefined {
+    for (const range of this.#ranges) if (contains(range, single.key)) return range;
+    let span = this.#buckets[bucketOf(single)];
+    while (span !== undefined && span.hash !== single.hash) span = span.next;
+    return span;
+  }
+
+  #findIn(range: Span<Write>): Span<Write> | undefined {
+    if (this.#ranges.length >= RANGES_MAX) return this.#ranges[0];
+    for (const other of this.#ranges) {
+      if (contains(range, other.key) || contains(other, range.key)) return other;
     }
-    // The newest write usually ends last, so the search is seldom repeated.
-    let newest: Write | undefined;
-    for (const [key, write] of this.#keys) if (contains(range, key)) newest = write;
-    return newest;
+    for (let span of this.#buckets) {
+      for (; span !== undefined; span = span.next) if (contains(range, span.key)) return span;
+    }
+    return undefined;
   }
 }
 
-function txnSpans({ success, failure }: TxnRequest): Span[] {
+function txnSpans<Write>({ success, failure }: TxnRequest, write: Write): Span<Write>[] {
   return [...success, ...failure].flatMap(({ kind, request }) => {
-    if (kind === OpKind.Txn) return txnSpans(request);
-    if (kind === OpKind.Put) return request.key.toString('latin1');
-    return kind === OpKind.DeleteRange ? spanOf(request) : [];
+    if (kind === OpKind.Txn) return txnSpans(request, write);
+    if (kind === OpKind.Range) return [];
+    return createSpan(request.key, kind === OpKind.Put ? NO_RANGE_END : request.rangeEnd, write);
   });
 }
 
-function spanOf({ key, rangeEnd }: { readonly key: Buffer; readonly rangeEnd: Buffer }): Span {
-  const [start, end] = [key.toString('latin1'), rangeEnd.toString('latin1')];
-  return end === '' ? start : { start, end: end === '\0' ? undefined : end };
+function createSpan<Write>(key: Buffer, rangeEnd: Buffer, write: Write): Span<Write> {
+  // FNV-1a, cut to 30 bits so that V8 stores it without an allocation.
+  let hash = 0x811c_9dc5 | 0;
+  for (let at = 0; at < key.length; at += 1) hash = Math.imul(hash ^ key[at]!, 0x0100_0193);
+  return { key, rangeEnd, hash: (hash ^ (hash >>> 15)) & 0x3fff_ffff, write, next: undefined };
 }
 
-function contains({ start, end }: Range, key: string): boolean {
-  return key >= start && (end === undefined || key < end);
+function bucketOf({ hash }: Span<unknown>): number {
+  return hash & (BUCKET_COUNT - 1);
+}
+
+function isRange({ rangeEnd }: Span<unknown>): boolean {
+  return rangeEnd.length > 0;
+}
+
+function contains({ key: start, rangeEnd }: Span<unknown>, key: Buffer): boolean {
+  return key.compare(start) >= 0 && (key.compare(rangeEnd) < 0 || rangeEnd.equals(FROM_KEY));
 }
