@@ -19,12 +19,41 @@
 
 import { sinceVersion } from '../include/features.ts';
 import type { CoreReady } from '../include/node.ts';
-import type { Message, Ready } from '../include/raft.ts';
+import type { Message, RaftOptions, Ready } from '../include/raft.ts';
+import { assert } from './base/assert.ts';
 import { packMessage, unpackMessage } from './base/raft-message.ts';
 import * as core from './node/raft/raft.ts';
 
 export * from '../include/raft.ts';
 export * from './node/raft/raft.ts';
+
+const OPTION_NAMES: Readonly<Record<keyof RaftOptions, true>> = {
+  id: true,
+  snapshot: true,
+  hardState: true,
+  entries: true,
+  applied: true,
+  heartbeatTicks: true,
+  electionTicks: true,
+  lostLeaderStaggerTicks: true,
+  appendBytesMax: true,
+  inflightMessagesMax: true,
+  inflightBytesMax: true,
+  uncommittedBytesMax: true,
+  checksum: true,
+  claim: true,
+  readLease: true,
+  randomBelow: true,
+};
+
+/** Creates a member from its stored state, as a follower. Throws for an unknown option. */
+export function createRaft(options: RaftOptions): core.Raft {
+  for (const [name, value] of Object.entries(options)) {
+    const isKnown = value === undefined || Object.hasOwn(OPTION_NAMES, name);
+    assert(isKnown, 'each option of createRaft is a field of RaftOptions', name);
+  }
+  return core.createRaft(options);
+}
 
 /**
  * Processes one message from another member.

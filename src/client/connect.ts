@@ -40,6 +40,7 @@ import type { CommandClient } from './command-client.ts';
 import { authRequests } from './operations/auth.ts';
 import { awaitCleanUps, cleanUp, reversibly } from './operations/clean-up.ts';
 import { readHistory } from './operations/history.ts';
+import { KeyTurns } from './operations/key-turns.ts';
 import { LeaseKeeper, RENEWALS_PER_TTL } from './operations/lease-keeper.ts';
 import { memberRequests } from './operations/members.ts';
 import { readPages, readRange } from './operations/pages.ts';
@@ -191,6 +192,8 @@ function createLifetime(
     closing: closing.signal,
     closed: closed.signal,
     cleanUps: new Set(),
+    encoding: new KeyTurns(),
+    leasing: new KeyTurns(),
     prefix: '',
   };
   const close = async (): Promise<void> => {

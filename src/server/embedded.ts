@@ -8,6 +8,7 @@ import { connect } from '../client/library.ts';
 import { parseEndpoint } from '../client/routing/endpoint.ts';
 import { openMemberTransport } from '../client/routing/member-transport.ts';
 import { nodeOf, parseNodesConf } from '../node/peers/nodes-conf.ts';
+import { checkNodeOptions } from './embedded-options.ts';
 import { startServer } from './server.ts';
 import { readAddresses } from './settings/addresses.ts';
 import { DEFAULT_SETTINGS } from './settings/settings.ts';
@@ -19,6 +20,7 @@ const STANDALONE_CONF = '0 embedded 1';
 
 /** Starts a node in this process. @throws NodeFault, StoreError, KvorumError, ServerError */
 export async function startEmbedded(options: CreateNodeOptions): Promise<EmbeddedNode> {
+  checkNodeOptions(options);
   const { log = NO_LOG, tls, onFatal = throwUncaught } = options;
   const config = embeddedConfig(options);
   const server = await startServer(config, {

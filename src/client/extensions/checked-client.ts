@@ -23,10 +23,11 @@ import { mapWatcher } from '../operations/map-watcher.ts';
 import { runtimeOf } from '../operations/runtime.ts';
 import { checkOptions, type Fields } from '../requests/argument-checks.ts';
 import { CALL_FIELDS, PAGE_FIELDS, WATCH_FIELDS } from '../requests/option-fields.ts';
+import { ARGUMENT_CHECKS } from './argument-fields.ts';
 import { checkTransaction } from './check-transaction.ts';
 import { METHOD_OPTIONS, type OptionsArgument, V2_OPTIONS } from './method-options.ts';
+import { orderedWrites } from './ordered-writes.ts';
 import type { Present } from './readable.ts';
-import { expiringWrites } from './ttl.ts';
 
 /**
  * The core client's methods, with watches and leases that support `await using`. `adoptLease` and
@@ -84,12 +85,12 @@ export function checkedClient(client: Client, present: Present): CheckedClient {
 
 /** Returns the methods that do more than those of the core client. */
 function extendedMethods(client: Client) {
-  const writesWithTtl = expiringWrites(client);
+  const writes = orderedWrites(client);
   return {
-    ...writesWithTtl,
+    ...writes,
     txn: (transaction, options) => {
       checkTransaction(transaction);
-      return writesWithTtl.txn(transaction, options);
+      return writes.txn(transaction, options);
     },
     holdLease: async (ttl, options) => disposableLease(await client.holdLease(ttl, options)),
     keepLease: async (id, options) => disposableLease(await client.keepLease(id, options)),
@@ -153,6 +154,7 @@ class CallWrapper {
 
   #method(label: string, target: object, name: string, argument: OptionsArgument): AsyncMethod {
     const { position, fields } = argument;
+    const checkArguments = ARGUMENT_CHECKS[label];
     const methods = target as Readonly<Record<string, AsyncMethod>>;
     return (...args) => {
       try {
@@ -161,6 +163,7 @@ class CallWrapper {
         if (isArrayCallback) args.length = position;
         const options = args[position] as CallOptions | undefined;
         checkOptions(label, options, fields);
+        checkArguments?.(args);
         const signal = options?.signal;
         const onError = signal
           ? (error: unknown) => throwWithCallerStack(error, signal)

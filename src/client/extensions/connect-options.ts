@@ -9,8 +9,7 @@ import type { ConnectOptions, Endpoints } from '../../../include/connected-clien
 import { parseGoBoolean } from '../../base/go-boolean.ts';
 import { parseByteSize, parseDuration } from '../../base/quantities.ts';
 import {
-  checkOptions,
-  checkStrictly,
+  checkFields,
   checkType,
   type Fields,
   type FieldType,
@@ -32,7 +31,7 @@ const ENDPOINTS: FieldType = {
 };
 
 /** The options of `connect`. */
-export const CONNECT_FIELDS: Fields<ClientOptions> = {
+const CONNECT_FIELDS: Fields<ClientOptions> = {
   endpoints: ENDPOINTS,
   tls: object,
   requestTimeoutMs: number,
@@ -79,12 +78,9 @@ export function plainOptions(given: object): object {
  * @throws KvorumError FrameMalformed
  */
 export function resolveOptions(given: GivenOptions, variables: Variables): ClientOptions {
-  checkType('connect: options', object, given);
+  checkFields('connect: options', given, CONNECT_FIELDS);
+  checkFields('connect: options.tls', given.tls ?? {}, TLS_FIELDS);
   const { endpoints } = given;
-  // With a misspelled `endpoints`, the client would use the wrong cluster.
-  if (endpoints === undefined) checkStrictly('connect: options', given, CONNECT_FIELDS);
-  else checkOptions('connect', given, CONNECT_FIELDS);
-  checkOptions('connect: tls', given.tls ?? undefined, TLS_FIELDS);
   if (endpoints !== undefined) {
     checkType('connect: endpoints', ENDPOINTS, endpoints);
     return { ...given, endpoints: listOf(endpoints) };

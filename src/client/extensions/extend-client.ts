@@ -11,7 +11,13 @@ import { campaign } from '../recipes/election.ts';
 import { acquireLock, tryAcquireLock } from '../recipes/lock.ts';
 import { copyBytes } from '../recipes/recipe-key.ts';
 import { createWorkQueue } from '../recipes/work-queue.ts';
-import { checkOptions, checkType, type Fields, TYPES } from '../requests/argument-checks.ts';
+import {
+  checkNoOptions,
+  checkOptions,
+  checkType,
+  type Fields,
+  TYPES,
+} from '../requests/argument-checks.ts';
 import { HOLD_FIELDS, WAIT_FIELDS } from '../requests/option-fields.ts';
 import { jsonCodec, TEXT_CODEC } from '../values/codecs.ts';
 import { createCollection } from '../values/collection.ts';
@@ -73,7 +79,10 @@ function createClient(base: Client, present: Present): ConnectedClient {
       };
       return extendClient({ ...base, ...namespacedMethods(base, bytes), ...inner });
     },
-    text: (prefix = '') => createCollection(client, prefix, TEXT_CODEC),
+    text: (prefix = '', ...extra) => {
+      checkNoOptions('text', extra);
+      return createCollection(client, prefix, TEXT_CODEC);
+    },
     json: (prefix = '', options = {}) => {
       checkOptions('json', options, { schema: TYPES.schema });
       return createCollection(client, prefix, jsonCodec(options.schema));

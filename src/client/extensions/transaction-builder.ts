@@ -11,9 +11,12 @@ import type {
 import { OpKind, type TxnOpResult } from '../../../include/kvstore.ts';
 import { unlessAborted } from '../../base/abort.ts';
 import { assert } from '../../base/assert.ts';
+import { turnKey } from '../operations/key-turns.ts';
+import { runtimeOf } from '../operations/runtime.ts';
 import {
+  checkFields,
+  checkNoOptions,
   checkOptions,
-  checkStrictly,
   checkType,
   invalidArgument,
   TYPES,
@@ -25,6 +28,8 @@ import { valueConditions } from '../values/value-condition.ts';
 type Step = {
   readonly build: () => Operation | Promise<Operation>;
   readonly read: (result: TxnOpResult) => unknown;
+  /** The key or range that it writes, if any. */
+  readonly written: { readonly key: Bytes; readonly span?: object } | undefined;
 };
 
 /** Returns the conditions of one test when the transaction is committed. */
@@ -74,21 +79,23 @@ class Builder {
   put(key: Bytes | TypedKey<unknown>, value: unknown, options?: object): Builder {
     const put = this.#keyOf(key);
     if (!isTyped(key)) checkType('put: value', TYPES.bytes, value);
-    return this.#add(async () => ({
+    const build = async (): Promise<Operation> => ({
       ...optionsOf(options),
       put,
       value: isTyped(key) ? await key.encode(value) : (value as Bytes),
-    }));
+    });
+    return this.#add(build, { key: put });
   }
 
-  get(key: Bytes | TypedKey<unknown>): Builder {
+  get(key: Bytes | TypedKey<unknown>, ...extra: unknown[]): Builder {
+    checkNoOptions('get', extra);
     const get = this.#keyOf(key);
     const read = ({ kind, result }: TxnOpResult): unknown => {
       assert(kind === OpKind.Range, 'a range operation returns a range result');
       const [pair] = result.kvs;
       return pair !== undefined && isTyped(key) ? key.decode(pair.value) : pair;
     };
-    return this.#add(() => ({ get }), read);
+    return this.#add(() => ({ get }), undefined, read);
   }
 
   range(key: Bytes, options?: object): Builder {
@@ -97,7 +104,8 @@ class Builder {
 
   delete(key: AnyKey, options?: object): Builder {
     const deleted = this.#keyOf(key);
-    return this.#add(() => ({ ...optionsOf(options), delete: deleted }));
+    const build = (): Operation => ({ ...optionsOf(options), delete: deleted });
+    return this.#add(build, { key: deleted, span: { ...options } });
   }
 
   otherwise(build: (branch: Builder) => unknown): Builder {
@@ -115,13 +123,20 @@ class Builder {
     const build = (steps: readonly Step[]) => Promise.all(steps.map((step) => step.build()));
     checkOptions('txn', options, CALL_FIELDS);
     const signal = options?.signal;
-    const tests = Promise.all(conditions.map((test) => test(options)));
-    const built = Promise.all([tests, build(success), build(failure)]);
-    const [tested, then, otherwise] = await unlessAborted(signal, built);
-    // The key of a lost holder can still exist with its token, for example after a restore.
-    const lost = holders.filter((holder) => holder.lost?.aborted === true);
-    const when = [...tested.flat(), ...lost.map(({ key }) => ({ key, createRevision: 0 }))];
-    const reply = await this.#client.txn({ when, then, otherwise }, options);
+    const { encoding, prefix } = runtimeOf(this.#client);
+    const names = [...success, ...failure].flatMap(({ written }) =>
+      written === undefined ? [] : turnKey(prefix, written.key, written.span),
+    );
+    const prepare = () => {
+      const tests = Promise.all(conditions.map((test) => test(options)));
+      return Promise.all([tests, build(success), build(failure)]);
+    };
+    const reply = await encoding.take(names, signal, prepare, ([tested, then, otherwise]) => {
+      // The key of a lost holder can still exist with its token, for example after a restore.
+      const lost = holders.filter((holder) => holder.lost?.aborted === true);
+      const when = [...tested.flat(), ...lost.map(({ key }) => ({ key, createRevision: 0 }))];
+      return this.#client.txn({ when, then, otherwise }, options);
+    });
     const { succeeded, revision } = reply;
     const steps = succeeded ? success : failure;
     const reading = Promise.all(reply.results.map((each, at) => steps[at]!.read(each)));
@@ -129,8 +144,12 @@ class Builder {
     return { succeeded, revision, results };
   }
 
-  #add(build: Step['build'], read: Step['read'] = ({ result }) => result): Builder {
-    return this.#with({ success: [...this.#parts.success, { build, read }] });
+  #add(
+    build: Step['build'],
+    written?: Step['written'],
+    read: Step['read'] = ({ result }) => result,
+  ): Builder {
+    return this.#with({ success: [...this.#parts.success, { build, read, written }] });
   }
 
   #with(changed: Partial<Parts>): Builder {
@@ -151,7 +170,7 @@ function isTyped<Key extends AnyKey>(key: Key): key is Exclude<Key, Bytes> {
 
 function comparisonOf(test: KeyTest): Omit<Condition, 'key'> {
   if (!('exists' in test)) return test;
-  checkStrictly('when: test', test, { exists: TYPES.boolean });
+  checkFields('when: test', test, { exists: TYPES.boolean });
   return { createRevision: 0, operator: test.exists ? '>' : '=' };
 }
 

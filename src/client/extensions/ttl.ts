@@ -1,6 +1,7 @@
 /** Implements `ttlSeconds` on writes: grants a lease, then writes the key with it. */
 
 import type {
+  Bytes,
   CallOptions,
   Client,
   Operation,
@@ -9,32 +10,52 @@ import type {
 } from '../../../include/client.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
 import { hasCode } from '../../base/errors.ts';
+import { turnKey, turnKeys } from '../operations/key-turns.ts';
+import { runtimeOf } from '../operations/runtime.ts';
 import { checkCount, invalidArgument } from '../requests/argument-checks.ts';
 
-/** Returns the client's write methods with support for `ttlSeconds`. */
-export function expiringWrites(client: Client): Pick<Client, 'put' | 'compareAndSwap' | 'txn'> {
+/** The methods that write keys. */
+export type Writes = Pick<Client, 'put' | 'delete' | 'compareAndSwap' | 'compareAndDelete' | 'txn'>;
+
+/**
+ * Returns the client's write methods with support for `ttlSeconds`.
+ * @param plain the same methods for writes that need no lease
+ */
+export function expiringWrites(client: Client, plain: Writes): Writes {
+  const { leasing: turns, prefix } = runtimeOf(client);
+  const leased = <Result>(
+    key: Bytes,
+    options: PutOptions,
+    write: (put: PutOptions & { readonly lease: bigint }) => Promise<Result>,
+  ): Promise<Result> =>
+    leasing(client, options, (grant) =>
+      turns.take([turnKey(prefix, key)], options.signal, () => withLease(grant, options), write),
+    );
   return {
+    ...plain,
     put: (key, value, options) =>
       options !== undefined && hasTtl(options)
-        ? leasing(client, options, async (grant) =>
-            client.put(key, value, await withLease(grant, options)),
-          )
-        : client.put(key, value, options),
+        ? leased(key, options, (put) => client.put(key, value, put))
+        : plain.put(key, value, options),
     compareAndSwap: async (key, expected, value, options = {}) => {
-      if (!hasTtl(options)) return client.compareAndSwap(key, expected, value, options);
-      return leasing(client, options, async (grant) => {
-        const leased = await withLease(grant, options);
-        const reply = await client.compareAndSwap(key, expected, value, leased);
-        if (!reply.succeeded) await revoke(client, [leased.lease], options);
+      if (!hasTtl(options)) return plain.compareAndSwap(key, expected, value, options);
+      return leased(key, options, async (put) => {
+        const reply = await client.compareAndSwap(key, expected, value, put);
+        if (!reply.succeeded) await revoke(client, [put.lease], options);
         return reply;
       });
     },
     txn: (transaction, options) =>
       operationsOf(transaction).some(needsLease)
-        ? leasing(client, options ?? {}, async (grant) =>
-            client.txn(await withLeases(grant, transaction), options),
+        ? leasing(client, options ?? {}, (grant) =>
+            turns.take(
+              turnKeys(prefix, transaction),
+              options?.signal,
+              () => withLeases(grant, transaction),
+              (withIds) => client.txn(withIds, options),
+            ),
           )
-        : client.txn(transaction, options),
+        : plain.txn(transaction, options),
   };
 }
 

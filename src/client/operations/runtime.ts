@@ -6,6 +6,7 @@
 
 import { type Clock, createSystemClock } from '../../base/clock.ts';
 import { createRandom, generateSeed, type Random } from '../../base/random.ts';
+import { KeyTurns } from './key-turns.ts';
 
 /** The property of a client that holds its Runtime. */
 export const RUNTIME: unique symbol = Symbol.for('kvorum.clientRuntime');
@@ -24,6 +25,9 @@ export type Runtime = {
   readonly closed: AbortSignal;
   /** The clean-ups in progress. They never reject. */
   readonly cleanUps: Set<Promise<void>>;
+  /** The writes that encode a value, and those that get a lease. Each passes both in this order. */
+  readonly encoding: KeyTurns;
+  readonly leasing: KeyTurns;
   /** The namespace's prefix, as Latin-1. */
   readonly prefix: string;
 };
@@ -42,6 +46,8 @@ export function runtimeOf(client: object): Runtime {
     closing: never,
     closed: never,
     cleanUps: new Set(),
+    encoding: new KeyTurns(),
+    leasing: new KeyTurns(),
     prefix: '',
   };
   return fallback;

@@ -3,6 +3,8 @@
 import type { Bytes, Client } from '../../../include/client.ts';
 import type { Barrier } from '../../../include/recipes.ts';
 import { runtimeOf } from '../operations/runtime.ts';
+import { checkNoOptions, checkOptions } from '../requests/argument-checks.ts';
+import { WAIT_FIELDS } from '../requests/option-fields.ts';
 import { copyBytes } from './recipe-key.ts';
 import { awaitDeletion, readKey } from './watch-events.ts';
 
@@ -10,12 +12,15 @@ import { awaitDeletion, readKey } from './watch-events.ts';
 export function createBarrier(client: Client, name: Bytes): Barrier {
   const key = copyBytes(name);
   return {
-    raise: async () => {
+    raise: async (...extra) => {
+      checkNoOptions('raise', extra);
       const { succeeded } = await client.compareAndSwap(key, { absent: true }, '');
       return succeeded;
     },
     release: async () => (await client.delete(key)).deleted > 0,
-    wait: async ({ signal } = {}) => {
+    wait: async (options = {}) => {
+      checkOptions('wait', options, WAIT_FIELDS);
+      const { signal } = options;
       let { kvs, revision } = await client.range(key, { keysOnly: true, signal });
       while (kvs[0] !== undefined) {
         const history = runtimeOf(client).restoredSignal();

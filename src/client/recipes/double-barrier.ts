@@ -24,7 +24,7 @@ import { unlessAborted, withAnySignal } from '../../base/abort.ts';
 import { outwaitRateLimit, persist } from '../operations/retry.ts';
 import { runtimeOf } from '../operations/runtime.ts';
 import { checkOptions } from '../requests/argument-checks.ts';
-import { HOLD_FIELDS } from '../requests/option-fields.ts';
+import { HOLD_FIELDS, WAIT_FIELDS } from '../requests/option-fields.ts';
 import { acquire, type Holding, notHeld } from './holding.ts';
 import { childKey } from './recipe-key.ts';
 import { rangeResultAt } from './txn-results.ts';
@@ -63,8 +63,10 @@ export function createDoubleBarrier(
 async function enter(
   barrier: Barrier,
   options: HoldOptions,
-  { signal }: WaitOptions,
+  waiting: WaitOptions,
 ): Promise<BarrierRound> {
+  checkOptions('enter', waiting, WAIT_FIELDS);
+  const { signal } = waiting;
   const { client, waiters } = barrier;
   const keyOf = (lease: bigint): Buffer =>
     Buffer.concat([waiters, Buffer.from(lease.toString(16))]);
@@ -75,7 +77,9 @@ async function enter(
     // The lease may have ended since its last renewal. Another party then has this one's place.
     const { kvs } = await readKey(client, holding.key, holding.ended);
     if (kvs.length === 0) throw notHeld('its key was deleted');
-    const leave: BarrierRound['leave'] = async ({ signal: leaving } = {}) => {
+    const leave: BarrierRound['leave'] = async (given = {}) => {
+      checkOptions('leave', given, WAIT_FIELDS);
+      const leaving = given.signal;
       await unlessAborted(leaving, holding.release());
       await withAnySignal([leaving, history], (either) => clearRound(barrier, either));
     };

@@ -13,12 +13,11 @@ import { pause } from '../operations/retry.ts';
 import {
   checkCount,
   checkOptions,
-  checkStrictly,
   type Fields,
   invalidArgument,
   TYPES,
 } from '../requests/argument-checks.ts';
-import { CALL_FIELDS, NACK_FIELDS } from '../requests/option-fields.ts';
+import { NACK_FIELDS } from '../requests/option-fields.ts';
 import { bury } from './dead-letters.ts';
 import { Holding, notHeld } from './holding.ts';
 import type { Claim } from './job-claim.ts';
@@ -39,8 +38,7 @@ export function deliver<T>(claim: Claim, value: T, isLastAttempt: boolean): Deli
   const { key, lost, settle, abandon } = holdClaim(claim);
   let outcome: 'acknowledged' | 'returned' | undefined;
   const ack: Job<T>['ack'] = async (options = {}) => {
-    // Ignoring a misspelled `operations` would lose the job's writes.
-    checkStrictly('ack: options', options, ACK_FIELDS, (name) => Object.hasOwn(CALL_FIELDS, name));
+    checkOptions('ack', options, ACK_FIELDS);
     const { operations = [], signal } = options;
     if (outcome === 'acknowledged') {
       if (operations.length === 0) return;

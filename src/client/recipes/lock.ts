@@ -3,7 +3,7 @@
 import type { Bytes, Client } from '../../../include/client.ts';
 import type { HeldLock, HoldOptions, Lock } from '../../../include/recipes.ts';
 import { disposeHeld } from '../operations/disposal.ts';
-import { checkOptions } from '../requests/argument-checks.ts';
+import { checkNoOptions, checkOptions } from '../requests/argument-checks.ts';
 import { HOLD_FIELDS, WAIT_FIELDS } from '../requests/option-fields.ts';
 import { type Contender, contend, tryContend } from './contender.ts';
 
@@ -15,7 +15,10 @@ export function createLock(client: Client, name: Bytes, options: HoldOptions = {
       checkOptions('acquire', waiting, WAIT_FIELDS);
       return acquireLock(client, name, options, waiting.signal);
     },
-    tryAcquire: () => tryAcquireLock(client, name, options, undefined),
+    tryAcquire: async (...extra) => {
+      checkNoOptions('tryAcquire', extra);
+      return await tryAcquireLock(client, name, options, undefined);
+    },
   };
 }
 

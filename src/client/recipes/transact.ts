@@ -20,7 +20,7 @@ import { ErrorCode, type RangeReply, type TxnReply } from '../../../include/rpc.
 import { unlessAborted } from '../../base/abort.ts';
 import { hasCode } from '../../base/errors.ts';
 import { runtimeOf } from '../operations/runtime.ts';
-import { checkOptions } from '../requests/argument-checks.ts';
+import { checkNoOptions, checkOptions } from '../requests/argument-checks.ts';
 import { TRANSACT_FIELDS } from '../requests/option-fields.ts';
 import { copyBytes } from './recipe-key.ts';
 import { rangeResultAt } from './txn-results.ts';
@@ -109,7 +109,8 @@ function createAttempt(
 
 function stmOf(attempt: Attempt): Stm {
   return {
-    get: async (key) => {
+    get: async (key, ...extra) => {
+      checkNoOptions('stm.get', extra);
       const written = attempt.writes.get(nameOf(key));
       return written === undefined ? (await read(attempt, key))?.value : written.value;
     },
@@ -119,7 +120,8 @@ function stmOf(attempt: Attempt): Stm {
       const put = { put: bytes, value: copyBytes(value), lease };
       attempt.writes.set(nameOf(bytes), { key: bytes, value: put.value, operation: put });
     },
-    delete: (key) => {
+    delete: (key, ...extra) => {
+      checkNoOptions('stm.delete', extra);
       const bytes = copyBytes(key);
       attempt.writes.set(nameOf(bytes), { key: bytes, operation: { delete: bytes } });
     },

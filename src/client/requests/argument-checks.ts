@@ -1,6 +1,6 @@
 /**
  * Run-time checks of the library's arguments, for the mistakes that JavaScript does not catch. A
- * wrong type throws. An unknown option only warns, because a working program may pass one.
+ * wrong type throws, and so does an unknown option, because the call would do something else.
  */
 
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
@@ -17,9 +17,6 @@ export type FieldType = {
 export type Fields<Options = Record<string, unknown>> = {
   readonly [Name in keyof Options]-?: FieldType;
 };
-
-/** Maximum distinct warnings, in case a program passes data as options. */
-const WARNINGS_MAX = 100;
 
 const typed = (name: string, expected = `a ${name}`): FieldType => ({
   expected,
@@ -73,26 +70,22 @@ const SYNONYMS: ReadonlyMap<string, string> = new Map(
   }).flatMap(([ours, theirs]) => theirs.split(' ').map((name) => [name, ours] as const)),
 );
 
-const warned: Set<string> = new Set();
-
 /**
- * Checks the types of a call's options, and warns once per unknown option. A null or undefined
- * option counts as omitted.
+ * Checks the names and types of a call's options. A null or undefined option counts as omitted.
  *
  * @param owner the function's name in messages
  * @throws KvorumError FrameMalformed
  */
 export function checkOptions(owner: string, options: unknown, fields: Fields): void {
-  if (options === undefined) return;
-  for (const name of checkFields(`${owner}: options`, options, fields)) {
-    const message = `${owner}: ignoring unknown option ${describeUnknown(name, fields)}`;
-    if (warned.has(message) || warned.size >= WARNINGS_MAX) continue;
-    warned.add(message);
-    warn(message, 'KVORUM_UNKNOWN_OPTION');
-  }
+  if (options !== undefined) checkFields(`${owner}: options`, options, fields);
 }
 
-/** Checks options like `checkOptions`, and returns a copy that has only the known ones. */
+/** Rejects options for a function that has none. Anything else may be an index from `map`. */
+export function checkNoOptions(owner: string, extra: readonly unknown[]): void {
+  if (isObject(extra[0])) checkOptions(owner, extra[0], {});
+}
+
+/** Checks options like `checkOptions`, and returns a copy without the omitted ones. */
 export function knownOptions<Options extends object>(
   owner: string,
   options: Options | undefined,
@@ -105,16 +98,17 @@ export function knownOptions<Options extends object>(
   return Object.fromEntries(known) as Partial<Options>;
 }
 
-/** Checks the types of an object's fields, and rejects an unknown field unless it `isIgnored`. */
-export function checkStrictly(
-  path: string,
-  value: unknown,
-  fields: Fields,
-  isIgnored: (name: string) => boolean = () => false,
-): void {
-  const unknown = checkFields(path, value, fields).find((name) => !isIgnored(name));
-  if (unknown !== undefined) {
-    throw invalidArgument(`${path}: unknown field ${describeUnknown(unknown, fields)}`);
+/** Checks the names and types of an object's fields. @param path the object's name in messages */
+export function checkFields(path: string, object: unknown, fields: Fields): void {
+  if (!isObject(object)) throw wrongType(path, TYPES.object.expected, object);
+  for (const name of Object.keys(object)) {
+    const value: unknown = Reflect.get(object, name);
+    if (value === undefined || value === null) continue;
+    const type = Object.hasOwn(fields, name) ? fields[name] : undefined;
+    if (type === undefined) {
+      throw invalidArgument(`${path}: unknown field ${describeUnknown(name, fields)}`);
+    }
+    if (!type.accepts(value)) throw wrongType(`${path}.${name}`, type.expected, value);
   }
 }
 
@@ -144,20 +138,6 @@ export function warn(message: string, code: string): void {
   process.emitWarning(message, { type: 'KvorumWarning', code });
 }
 
-/** Checks the types of the known fields, and returns the names of the others. */
-function checkFields(path: string, object: unknown, fields: Fields): string[] {
-  if (!isObject(object)) throw wrongType(path, TYPES.object.expected, object);
-  const unknown: string[] = [];
-  for (const name of Object.keys(object)) {
-    const value: unknown = Reflect.get(object, name);
-    if (value === undefined || value === null) continue;
-    const type = Object.hasOwn(fields, name) ? fields[name] : undefined;
-    if (type === undefined) unknown.push(name);
-    else if (!type.accepts(value)) throw wrongType(`${path}.${name}`, type.expected, value);
-  }
-  return unknown;
-}
-
 function describeUnknown(name: string, fields: Fields): string {
   const known = Object.keys(fields);
   const plain = name.toLowerCase().replaceAll('_', '');
@@ -169,7 +149,7 @@ function describeUnknown(name: string, fields: Fields): string {
     known.find((field) => isAbbreviation(field.toLowerCase()));
   const hint =
     suggestion === undefined
-      ? `expected one of ${known.join(', ')}`
+      ? `expected ${known.length === 0 ? 'none' : `one of ${known.join(', ')}`}`
       : `did you mean "${suggestion}"?`;
   return `${JSON.stringify(name)}; ${hint}`;
 }

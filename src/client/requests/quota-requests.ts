@@ -1,4 +1,4 @@
-/** Builds changes of quotas and rate limits. A misspelled level is an error, and not a warning. */
+/** Builds changes of quotas and rate limits. */
 
 import type {
   Bytes,
@@ -9,7 +9,7 @@ import type {
 import { QuotaAction, type QuotaChange, type RateLimitSubject } from '../../../include/kvstore.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import { problemOfChange } from '../../base/quotas.ts';
-import { checkCount, checkStrictly, invalidArgument, TYPES } from './argument-checks.ts';
+import { checkCount, checkFields, invalidArgument, TYPES } from './argument-checks.ts';
 import { toBuffer } from './key-requests.ts';
 
 /** The numeric levels of a quota, and of a rate limit. */
@@ -43,7 +43,7 @@ function completeLevels<Name extends string>(
   names: readonly Name[],
 ): Record<Name, number> & { readonly isLogOnly: boolean } {
   const fields = Object.fromEntries(names.map((name) => [name, TYPES.number]));
-  checkStrictly('levels', levels, { ...fields, isLogOnly: TYPES.boolean });
+  checkFields('levels', levels, { ...fields, isLogOnly: TYPES.boolean });
   const numbers = {} as Record<Name, number>;
   for (const name of names) {
     numbers[name] = levels[name] ?? 0;
@@ -53,7 +53,7 @@ function completeLevels<Name extends string>(
 }
 
 function subjectOf(target: { readonly user?: string; readonly prefix?: Bytes }): RateLimitSubject {
-  checkStrictly('target', target, { user: TYPES.string, prefix: TYPES.bytes });
+  checkFields('target', target, { user: TYPES.string, prefix: TYPES.bytes });
   const { user, prefix } = target;
   if ((user === undefined) === (prefix === undefined)) {
     throw invalidArgument('the target of a rate limit must have either user or prefix');

@@ -18,6 +18,7 @@ import {
 import { EventKind, type KeyValue, type WatchEvent } from '../../../include/kvstore.ts';
 import { unlessAborted } from '../../base/abort.ts';
 import { notify } from '../operations/callbacks.ts';
+import { turnKey } from '../operations/key-turns.ts';
 import { backOff } from '../operations/retry.ts';
 import { runtimeOf } from '../operations/runtime.ts';
 import {
@@ -113,17 +114,17 @@ function writeMethods<T>(
 ): Pick<Collection<T>, 'put' | 'create' | 'delete' | 'update'> {
   return {
     put: async (name, value, options) => {
-      const { client, key, encode } = at(name);
+      const typed = at(name);
       const known = knownOptions('put', options, WRITE_FIELDS);
-      const bytes = await unlessAborted(known.signal, encode(value));
-      const { revision } = await client.put(key, bytes, known);
-      return { revision };
+      const put = (bytes: Buffer) => typed.client.put(typed.key, bytes, known);
+      return { revision: (await writeEncoded(typed, value, known.signal, put)).revision };
     },
     create: async (name, value, options) => {
-      const { client, key, encode } = at(name);
+      const typed = at(name);
       const known = knownOptions('create', options, WRITE_FIELDS);
-      const bytes = await unlessAborted(known.signal, encode(value));
-      return (await client.compareAndSwap(key, { absent: true }, bytes, known)).succeeded;
+      const create = (bytes: Buffer) =>
+        typed.client.compareAndSwap(typed.key, { absent: true }, bytes, known);
+      return (await writeEncoded(typed, value, known.signal, create)).succeeded;
     },
     delete: async (name, options) => {
       const { client, key } = at(name);
@@ -135,6 +136,17 @@ function writeMethods<T>(
       return await unlessAborted(known.signal, update(at(name), codec, change, known));
     },
   };
+}
+
+/** Encodes a value and writes it, ahead of any later write of its key. */
+function writeEncoded<T, Result>(
+  { client, key, encode }: TypedKey<T>,
+  value: T,
+  signal: AbortSignal | undefined,
+  write: (bytes: Buffer) => Promise<Result>,
+): Promise<Result> {
+  const { encoding, prefix } = runtimeOf(client);
+  return encoding.take([turnKey(prefix, key)], signal, () => encode(value), write);
 }
 
 /** A conflict means that another writer succeeded, so some caller always makes progress. */

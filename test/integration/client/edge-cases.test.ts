@@ -170,14 +170,7 @@ play('a condition on a typed key compares values', [], async (t, client) => {
   );
 });
 
-play('a transaction accepts options, but no misspelled write', [/"note"/], async (t, client) => {
-  const options = { timeoutMs: 5_000, signal: new AbortController().signal, serializable: true };
-  const steps = [{ get: 'a', note: 1 }, { put: 'a' }, { delete: 'b' }, { txn: {} }];
-  const then = steps.map((step) => ({ ...step, ...options }));
-  t.ok(
-    (await client.txn({ ...options, when: [{ key: 'a', version: 0, ...options }], then }))
-      .succeeded,
-  );
+play('a transaction accepts no misspelled write', [], async (t, client) => {
   for (const step of [
     { put: 'a', vaule: '' },
     { delete: 'a', recursive: true },

@@ -9,7 +9,6 @@ import { z } from 'zod';
 import { plainOptions, resolveOptions } from '../../../../src/client/extensions/connect-options.ts';
 import {
   connect,
-  createLock,
   createQueue,
   ErrorCode,
   extendClient,
@@ -20,11 +19,7 @@ import {
 } from '../../../../src/client/library.ts';
 import { startCluster } from '../../../../src/testing.ts';
 import { startFakeNode } from '../../../support/client/fake-node.ts';
-import {
-  connectPartitionable,
-  untyped,
-  warningsOf,
-} from '../../../support/client/library-cluster.ts';
+import { connectPartitionable, untyped } from '../../../support/client/library-cluster.ts';
 import { clusterFor } from '../../../support/test-cluster.ts';
 
 const cluster = await clusterFor(t, 1);
@@ -62,20 +57,6 @@ t.test('an argument of the wrong type throws an error that names it', async (t) 
   t.throws(() => client.watch('a', untyped({ startRevision: 1n })), invalid('is a bigint'));
   const mapped = await Promise.all(['a', 'b'].map(untyped(client.get)));
   t.strictSame(mapped, [undefined, undefined], 'a method still works as a callback of map');
-});
-
-t.test('an unknown option warns once, and the call still works', async (t) => {
-  const warnings = await warningsOf(async () => {
-    for (const value of ['1', '2']) await client.put('warned', value, untyped({ ttl: 1 }));
-    await client.text().delete('warn', untyped({ prefix: true }));
-    createLock(client, 'a', untyped({ ttl: 1 }));
-  });
-  t.strictSame(warnings, [
-    'put: ignoring unknown option "ttl"; did you mean "ttlSeconds"?',
-    'delete: ignoring unknown option "prefix"; expected one of timeoutMs, signal',
-    'createLock: ignoring unknown option "ttl"; did you mean "ttlSeconds"?',
-  ]);
-  t.equal(await client.text().get('warned'), '2');
 });
 
 t.test('connect takes a string, an array, options or the environment', async (t) => {
@@ -191,9 +172,9 @@ t.test('a signal cancels requests in flight, at the node too', async (t) => {
   t.teardown(() => node.close());
   const controller = new AbortController();
   const { signal } = controller;
-  const calls = Array.from({ length: 10 }, () => [
+  const calls = Array.from({ length: 10 }, (_, n) => [
     silent.get('a', { signal }),
-    silent.put('a', '1', { signal }),
+    silent.put(`${n}`, '1', { signal }),
   ]).flat();
   await arrived.promise;
   const reason = new KvorumError(ErrorCode.NotHeld);

@@ -224,7 +224,7 @@ export const CELLS: readonly Cell[] = Object.entries(EDITS).flatMap(([style, edi
         item?.array(),
       ];
       const inField = (old: { items: Item[] }) => ({ ...old, items: edit(old.items) });
-      const outer = list && z.object({ items: list });
+      const outer = list && z.looseObject({ items: list });
       const field = `{"items":${text},"version":2}`;
       const isUnclear = numbers.includes(' that round ') && REBUILDING.includes(style);
       const cell = { isRefused: kind === 'a schema that alters' || isUnclear };
