@@ -259,7 +259,7 @@ export type ViewChange<T> = Change<T> & { readonly previous: T | undefined };
  */
 export type LiveView<T> = ReadonlyMap<string, T> &
   AsyncDisposable & {
-    /** The revision that the contents reflect. Only a restore that keeps the revisions lowers it. */
+    /** The revision that the contents reflect. Only a restore that keeps revisions lowers it. */
     readonly revision: number;
     /**
      * Aborted if the view has stopped following changes: the client was closed, or the cluster

@@ -17,6 +17,9 @@
  * because its session ensures that it takes effect only once. With sessions disabled, such a write
  * fails with an error that says the outcome is unknown.
  *
+ * Order: retries keep the order of the calls. A write waits for earlier writes of its keys, and
+ * writes of different keys are pipelined.
+ *
  * Keys and values in responses belong to the caller, but share memory with other data received at
  * the same time. Copy a small buffer if you keep it for long.
  *

@@ -8,6 +8,7 @@ import {
 import type { ConnectOptions, Endpoints } from '../../../include/connected-client.ts';
 import { parseGoBoolean } from '../../base/go-boolean.ts';
 import { parseByteSize, parseDuration } from '../../base/quantities.ts';
+import { misspeltVariables } from '../../base/suggestions.ts';
 import {
   checkFields,
   checkType,
@@ -58,6 +59,23 @@ const TLS_FIELDS: Fields<TlsClientSettings> = {
   cipherSuites: array,
 };
 
+/** The variables that `connect` reads. */
+const VARIABLE_NAMES: readonly string[] = [
+  'KVORUM_ENDPOINTS',
+  'KVORUM_CACERT',
+  'KVORUM_CERT',
+  'KVORUM_KEY',
+  'KVORUM_INSECURE_SKIP_TLS_VERIFY',
+  'KVORUM_INSECURE_TRANSPORT',
+  'KVORUM_ZONE',
+  'KVORUM_COMMAND_TIMEOUT',
+  'KVORUM_DIAL_TIMEOUT',
+  'KVORUM_MAX_REQUEST_BYTES',
+  'KVORUM_AUTH_JWT_TOKEN',
+  'KVORUM_USER',
+  'KVORUM_PASSWORD',
+];
+
 /**
  * Copies the options of `connect({ endpoints })` into a plain object. Programs written for 0.2 may
  * pass `tls: true`, or options that are inherited or are getters of a class.
@@ -84,6 +102,11 @@ export function resolveOptions(given: GivenOptions, variables: Variables): Clien
   if (endpoints !== undefined) {
     checkType('connect: endpoints', ENDPOINTS, endpoints);
     return { ...given, endpoints: listOf(endpoints) };
+  }
+  for (const [name, meant] of misspeltVariables(variables, VARIABLE_NAMES)) {
+    // Beside the right one, the variable is the application's own.
+    if (variables[meant]) continue;
+    throw invalidArgument(`connect: unknown variable ${name}; did you mean ${meant}?`);
   }
   const defined = Object.entries(given).filter(([, value]) => value !== undefined);
   const hasIdentity = given.user !== undefined || given.token !== undefined;

@@ -3,6 +3,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { resolveOptions } from '../../../../src/client/extensions/connect-options.ts';
 import { METHOD_OPTIONS, V2_OPTIONS } from '../../../../src/client/extensions/method-options.ts';
 import * as kvorum from '../../../../src/kvorum.ts';
 import { createRaft } from '../../../../src/raft.ts';
@@ -58,6 +59,11 @@ t.test('so do collections, transactions, recipes and the arguments with fields',
     () => kvorum.createDoubleBarrier(client, 'a', 1).enter(odd),
     () => Reflect.apply(kvorum.createLock(client, 'a').tryAcquire, undefined, [odd]),
     () => kvorum.transact(client, (stm) => Reflect.apply(stm.delete, stm, ['a', odd])),
+    () => kvorum.createElection(client, 'a').observe(odd),
+    () => kvorum.createQueue(client, 'a').take(odd),
+    () => kvorum.createQueue(client, 'a', odd),
+    () => kvorum.registerService(client, 'a', withOdd({ address: 'a:1' })),
+    () => kvorum.watchService(client, 'a', odd).next(),
     () => startCluster(odd),
   ];
   const connectOnce = (options: kvorum.ConnectOptions) =>
@@ -75,6 +81,14 @@ t.test("a transaction's step rejects the options of other calls", async (t) => {
   ]) {
     await t.rejects(client.txn({ then: [untyped(step)] }), /then\[0\]: unknown field/);
   }
+});
+
+t.test('connect rejects a misspelled variable that would leave its setting unset', async (t) => {
+  const misspelled = { KVORUM_ENDPOINT: 'a:1' };
+  t.throws(() => resolveOptions({}, misspelled), /KVORUM_ENDPOINT; did you mean KVORUM_ENDPOINTS/);
+  t.match(resolveOptions({ endpoints: 'b:2' }, misspelled), { endpoints: ['b:2'] });
+  const others = { KVORUM_ENDPOINTS: 'b:2', KVORUM_PORT: 'tcp://a:1', KVORUM_SERVICE_HOST: 'a' };
+  t.match(resolveOptions({}, { ...misspelled, ...others }), { endpoints: ['b:2'] });
 });
 
 t.test('an embedded node does not start with an unknown option', async (t) => {
