@@ -74,7 +74,7 @@ t.test('the lock key follows the etcd layout: name, slash, lease ID in hex', asy
   await lease.release();
 });
 
-t.test('another program's older key with a lease holds the lock', async (t) => {
+t.test('an older key of another program holds the lock if it has a lease', async (t) => {
   const client = makeClient();
   await client.put('foreign/1234', '', { lease: (await client.grantLease(600)).id });
   t.equal(await createLock(client, 'foreign').tryAcquire(), undefined);

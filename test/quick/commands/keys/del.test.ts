@@ -35,3 +35,12 @@ t.test('etcdctl warns, and an interrupt cancels the deletion', async (t) => {
   t.equal(await keyCount(), 3);
   t.strictSame(await run(`${line} --range`), { exitCode: 0, out: '2\n', err: '' });
 });
+
+t.test('etcdctl txn warns too', async (t) => {
+  const deleting = start(`etcdctl --endpoints ${endpoint} txn`);
+  deleting.input.end('\ndel a c\n\n\n');
+  await deleting.complained('Warning: Keys between "a" and "c" will be deleted.');
+  deleting.interrupt();
+  t.match(await deleting.ended, { exitCode: 130 });
+  t.equal(await keyCount(), 3);
+});
