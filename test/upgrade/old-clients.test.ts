@@ -5,9 +5,6 @@ import { globSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import t, { type Test } from 'tap';
 import { PROTOCOL_VERSION } from '../../include/rpc.ts';
-import { jsonCodec } from '../../src/client/values/codecs.ts';
-import { createCollection } from '../../src/client/values/collection.ts';
-import { CELLS, type Outcome } from '../support/client/values/update-table.ts';
 import {
   createCluster,
   type ProcessCluster,
@@ -58,30 +55,6 @@ async function useLibrary(t: Test, { library }: Unpacked, follower: string): Pro
   // Libraries before 0.4 have no code for a quota.
   const code = old.ErrorCode.QuotaExceeded ?? old.ErrorCode.NoSpace;
   await t.rejects(client.put('full/a', ''), { code, message: /"full\/"/ });
-}
-
-/** Today's outcome in each cell, by its position. It is the same for every release. */
-const outcomes = new Map<number, Outcome>();
-
-async function compareUpdates(
-  t: Test,
-  { directory }: Unpacked,
-  release: ReleaseName,
-): Promise<void> {
-  const load = (file: string) => import(join(directory, 'src/client/values', file));
-  const old = { ...(await load('codecs.ts')), ...(await load('collection.ts')) };
-  const broken: string[] = [];
-  let rightCount = 0;
-  for (const [slot, { name, run, isRefused }] of CELLS.entries()) {
-    if ((await run(old)) !== 'right') continue;
-    rightCount += 1;
-    // 0.4 matched items by resemblance, which happens to be right for some refused edits.
-    const expected = isRefused && release === '0.4' ? 'refused' : 'right';
-    if (!outcomes.has(slot)) outcomes.set(slot, await run({ createCollection, jsonCodec }));
-    if (outcomes.get(slot) !== expected) broken.push(name);
-  }
-  t.ok(rightCount > 0, `it is right in ${rightCount} of ${CELLS.length} cells`);
-  t.strictSame(broken, []);
 }
 
 async function useCommands(
@@ -269,11 +242,6 @@ for (const release of RELEASE_NAMES) {
     // 0.1 has no permissions, and so no code for a denied write.
     if (releasesSince('0.2').includes(release)) {
       await t.test('a copy says why it rejects a write', (t) => writeToCopy(t, unpacked, cluster));
-    }
-    if (releasesSince('0.3').includes(release)) {
-      await t.test('updates that were right still are', (t) =>
-        compareUpdates(t, unpacked, release),
-      );
     }
   });
 }

@@ -114,7 +114,10 @@ const PROGRAMS: Readonly<Record<string, Call>> = {
     const schema = z.object({ items: z.array(z.object({ id: z.number() })) });
     const lists = client.json('app/', { schema });
     return inOrder(
-      () => lists.update('list', (list) => ({ items: [...list!.items, { id: 2 }] })),
+      () =>
+        lists.update('list', (list) => ({ ...list, items: [...list!.items, { id: 2 }] }), {
+          raw: true,
+        }),
       () => lists.get('list'),
       () => lists.get('mode').catch((error) => error),
     );
