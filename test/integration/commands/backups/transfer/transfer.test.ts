@@ -212,6 +212,26 @@ t.test('make-mirror does not use the token of the source at the destination', as
   t.match(await mirror.ended, { exitCode: 130, err: '' });
 });
 
+t.test('make-mirror needs --keep-extra if it may not read the destination', async (t) => {
+  const [source, target] = [await startOneNode(t), await startOneNode(t)];
+  const root = await enableAuth(t, [target.endpoint]);
+  await source.client.put('app/a', '1');
+  for (const line of [
+    'role add writer',
+    'role grant-permission writer write app/ --prefix',
+    'user add ann:word',
+    'user grant-role ann writer',
+  ]) {
+    await target.run(`${line} --user=${ROOT}:${PASSWORD}`);
+  }
+  const line = `make-mirror ${target.endpoint} --prefix app/ --dest-user=ann:word`;
+  t.match(await source.run(line), { exitCode: 1, err: /cannot compare.*--keep-extra/ });
+  const mirror = source.start(`${line} --keep-extra`);
+  await Promise.race([untilPairs(root, '', ['app/a=1']), mirror.ended]);
+  mirror.interrupt();
+  t.match(await mirror.ended, { exitCode: 130 });
+});
+
 t.test('make-mirror, if the destination has keys that the source lacks', async (t) => {
   const [source, target] = [await startOneNode(t), await startOneNode(t)];
   for (const key of 'bd') await source.client.put(`from/${key}`, 'new');
