@@ -18,6 +18,7 @@ import {
   describePosition,
 } from './contenders.ts';
 import {
+  BLANK_SOURCE,
   endpointOf,
   type Facts,
   hasOtherLog,
@@ -95,7 +96,8 @@ type Case = Facts & { readonly histories: readonly History[] };
 const COMPACTED = 'Earlier revisions are compacted, so watchers must read the keys again.';
 
 /** Returns the histories among the facts, and what to do. */
-export function diagnose(facts: Facts): Diagnosis {
+export function diagnose(given: Facts): Diagnosis {
+  const facts = { ...given, sources: withoutWaitingRestores(given.sources) };
   const histories = groupByHistory(facts.sources);
   const seatings = contendersOf(histories).map((each) => seatMembers(each, facts.sources));
   const unseen = unseenOf(seatings).map(({ record }) => ({
@@ -103,6 +105,18 @@ export function diagnose(facts: Facts): Diagnosis {
     endpoint: endpointOf(record),
   }));
   return { histories, advice: { ...decide({ ...facts, histories }, seatings), unseen } };
+}
+
+/**
+ * An automatic restore that awaits its members is nobody's choice, and holds only what its backup
+ * holds. Beside other data, its members count as empty, so that it cannot outrank a survivor.
+ */
+function withoutWaitingRestores(sources: readonly Source[]): readonly Source[] {
+  const isWaiting = ({ running }: Source): boolean => running?.wait?.kind === 'members';
+  if (!sources.some((source) => source.hasData && !isWaiting(source))) return sources;
+  const { lastIndex, commitIndex, hasData, ancestors } = BLANK_SOURCE;
+  const blank = { lastIndex, commitIndex, hasData, ancestors };
+  return sources.map((source) => (isWaiting(source) ? { ...source, ...blank } : source));
 }
 
 function unseenOf(seatings: readonly Seating[]): Seat[] {
