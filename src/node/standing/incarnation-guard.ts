@@ -251,8 +251,15 @@ export class IncarnationGuard {
    * @returns whether this member is empty, and so a lost member of that cluster
    */
   handleRestoredPeer(): boolean {
-    const { raft } = this.#options;
+    const { raft, directory, onFatal } = this.#options;
     if (raft.claim === undefined || core.lastIndex(raft) > 0) return false;
+    try {
+      // The restart sets aside what is at the path, which may by now be a volume with data.
+      directory.checkInPlace();
+    } catch (cause) {
+      onFatal(cause);
+      return false;
+    }
     // With a vote, it could bootstrap a second cluster together with other wiped members.
     if (!this.#own.isRejoining) this.#rejoinAs({ ...this.#own, isRejoining: true });
     return true;
