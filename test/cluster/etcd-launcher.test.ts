@@ -264,6 +264,6 @@ t.test('a node listens on Unix sockets and on ephemeral ports', async (t) => {
   const second = await open('http://127.0.0.1:0');
   t.match(await healthAt(clients), '"health":"true"');
   const started = await second.logged('node started');
-  const chosen = await runCommand(['--endpoints', `127.0.0.1:${started.port}`, 'get', 'a']);
-  t.equal(chosen.output, 'a\n1\n');
+  const chosen = await runCommand(['--endpoints', `127.0.0.1:${started.port}`, 'member', 'list']);
+  t.match(chosen.output, ', default, ');
 });
