@@ -134,7 +134,7 @@ t.test('an exceeded limit rejects every protocol, and spares what must go on', a
     root.compact(revision),
   ]);
   t.match(await put((await root.logIn('ann', PASSWORD)).token), /^200/);
-  t.match(await metricsOf(root), /exceeded_total{scope="user",target="root",mode="enforce"} [1-9]/);
+  t.match(await metricsOf(root), /exceeded_total{scope="user",target="1",mode="enforce"} [1-9]/);
   await root.deleteRateLimit({ user: 'root' });
   t.match(await put(token), /^200/);
 
