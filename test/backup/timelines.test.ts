@@ -109,7 +109,7 @@ t.test("commands for a running cluster use only that cluster's own timeline", as
     await atProduction.succeed(line);
   await production.stop(0);
   const conf = join(drill.directory, 'nodes.conf');
-  const restore = `backup restore ${shared} --revision 2 --id 0 --conf ${conf}`;
+  const restore = `backup restore ${shared} --revision 2 --bump-revision 0 --id 0 --conf ${conf}`;
   await atDrill.succeed(`${restore} --data-dir ${drill.directory}/node-0`);
   await drill.start(0, backup);
   for (const line of ['put db test', 'backup wait']) await atDrill.succeed(line);
