@@ -56,7 +56,7 @@ export type WaitOptions = {
 
 /**
  * A distributed mutex, granted in request order. It is compatible with `kvorum lock` and etcd's
- * locks of the same name: the holder is the owner of the oldest key `name/ID` that has a lease.
+ * locks of the same name: the holder is the owner of the oldest key `name/lease in hex`.
  * Nested names, such as `db` and `db/backup`, are independent locks or elections.
  */
 export type Lock = {

@@ -13,15 +13,21 @@ import { prefixEnd } from '../requests/key-requests.ts';
 
 const SLASH = 0x2f;
 
+const LEASE_ID = /^-?[0-9a-f]+$/;
+
 /** Keys per read when searching for contenders. */
 const PAGE_KEYS = 256;
 
 /** Reads a range. */
 export type ReadRange = (key: Buffer, options: RangeOptions) => Promise<RangeReply>;
 
-/** Returns true for the key of a lock's or an election's contender: a child that has a lease. */
+/**
+ * Returns true for the key of a lock's or an election's contender: a child that has a lease, or is
+ * named after one. A holder that writes to its own key detaches the lease, but is still the holder.
+ */
 export function isContender(prefix: Buffer, { key, lease }: KeyValue): boolean {
-  return lease !== 0n && !key.includes(SLASH, prefix.length);
+  if (key.includes(SLASH, prefix.length)) return false;
+  return lease !== 0n || LEASE_ID.test(key.toString('latin1', prefix.length));
 }
 
 /**

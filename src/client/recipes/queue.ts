@@ -112,6 +112,7 @@ export async function readFront(
   prefix: Buffer,
   call: CallOptions,
   limit: number = TRIED_MAX,
+  idPattern: RegExp = ITEM_ID,
 ): Promise<Pick<RangeReply, 'kvs' | 'revision'>> {
   const read: ReadRange = (key, options) => client.range(key, { ...call, ...options });
   const kvs: KeyValue[] = [];
@@ -119,7 +120,7 @@ export async function readFront(
   for await (const page of shallowPages(read, prefix, 1, { limit })) {
     revision ||= page.revision;
     for (const kv of page.kvs)
-      if (ITEM_ID.test(kv.key.toString('latin1', prefix.length))) kvs.push(kv);
+      if (idPattern.test(kv.key.toString('latin1', prefix.length))) kvs.push(kv);
     if (kvs.length >= limit) break;
   }
   return { kvs: kvs.slice(0, limit), revision };

@@ -43,6 +43,9 @@ import { watchEvents } from './watch-events.ts';
 /** Available jobs that a worker tries to claim, in order, before it reads the queue again. */
 const CANDIDATES_MAX = 16;
 
+/** The key of a nested queue's job has more slashes. */
+const JOB_ID = /^[^/]*\/?[^/]*$/;
+
 type Queue<T> = {
   readonly client: Client;
   readonly name: string;
@@ -123,7 +126,7 @@ async function findAvailable<T>(
   const history = runtimeOf(client).restoredSignal();
   const busy = new Set(prefixes.flatMap((each, at) => idsOf(rangeResultAt(reply, at).kvs, each)));
   const limit = busy.size + CANDIDATES_MAX;
-  const { kvs } = await readFront(client, Buffer.from(all.job), call, limit);
+  const { kvs } = await readFront(client, Buffer.from(all.job), call, limit, JOB_ID);
   history.throwIfAborted();
   return { ids: idsOf(kvs, all.job).filter((id) => !busy.has(id)), revision: reply.revision };
 }

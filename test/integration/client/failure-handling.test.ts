@@ -99,7 +99,7 @@ const isolated =
 /** Changes the value that the followers see. */
 async function write(stage: Stage): Promise<number> {
   const { kvs } = await stage.admin.range('/', { prefix: true });
-  const followed = kvs.filter(({ key }) => String(key).endsWith('x/key'));
+  const followed = kvs.filter(({ key }) => String(key).endsWith('x/e'));
   for (const { key } of followed) await stage.admin.put(key, '1');
   await stage.sleep(1_000);
   return (await stage.admin.put('other', '')).revision;
@@ -184,7 +184,7 @@ const EVENTS: Record<string, Event> = {
   'a deleted key': {
     happen: async ({ admin }) => {
       for (const { key, lease } of (await admin.range('/', { prefix: true })).kvs) {
-        if (lease !== 0n || String(key).endsWith('x/key')) await admin.delete(key);
+        if (lease !== 0n || String(key).endsWith('x/e')) await admin.delete(key);
       }
     },
     outcomes: { ...all('ok'), holder: 'NotHeld' },

@@ -74,9 +74,9 @@ t.test('the lock key follows the etcd layout: name, slash, lease ID in hex', asy
   await lease.release();
 });
 
-t.test('an older key of another program holds the lock if it has a lease', async (t) => {
+t.test('an older key that is named like a lease holds the lock', async (t) => {
   const client = makeClient();
-  await client.put('foreign/1234', '', { lease: (await client.grantLease(600)).id });
+  await client.put('foreign/1234', '');
   t.equal(await createLock(client, 'foreign').tryAcquire(), undefined);
   const acquired = createLock(client, 'foreign').acquire();
   await keysBelow(client, 'foreign', 2);

@@ -131,7 +131,7 @@ t.test("a blocked client's attempts add no log entries", async (t) => {
 
 t.test('a blocked client leaves the queue of a lock', async (t) => {
   const { client, gateways } = await startStage(t);
-  await client.put('lock/holder', '');
+  await client.put('lock/1', '');
   const lease = String((await client.grantLease(600)).id);
   const waiting = t.rejects(http(`${gateways[0]}/v3/lock/lock`, { name: btoa('lock'), lease }));
   await untilReport(client, ({ watchCount }) => watchCount === 1);

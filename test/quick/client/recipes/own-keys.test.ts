@@ -37,7 +37,7 @@ t.test('an election has only its own candidates', async (t) => {
 });
 
 t.test('a lock excludes only its own contenders, among any number of other keys', async (t) => {
-  const keys = Array.from({ length: 300 }, (_, at) => [`users/-${at}`, `users/-/${at}`]).flat();
+  const keys = Array.from({ length: 300 }, (_, at) => [`users/.${at}`, `users/-/${at}`]).flat();
   await Promise.all(keys.map((key) => client.put(key, '')));
   await createLock(client, 'users/avatar').acquire();
   const lock = createLock(client, 'users');
@@ -47,6 +47,15 @@ t.test('a lock excludes only its own contenders, among any number of other keys'
   t.equal(await lock.tryAcquire(), undefined);
   await held?.release();
   await t.resolves(lock.acquire());
+});
+
+t.test('a holder that detaches the lease from its key still excludes others', async (t) => {
+  await client.put('noted/config', '');
+  const lock = createLock(client, 'noted');
+  const held = await lock.acquire();
+  await client.put(held.key, 'owner');
+  t.equal(await lock.tryAcquire(), undefined);
+  t.equal(`${(await createElection(client, 'noted').leader())?.value}`, 'owner');
 });
 
 t.test('a queue takes only its own items', async (t) => {

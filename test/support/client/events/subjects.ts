@@ -61,14 +61,14 @@ function holder<Handle extends { readonly lost: AbortSignal }>(
 
 function follower<Item>(open: (cell: Cell) => AsyncIterable<Item>): Subject {
   return {
-    prepare: ({ admin }) => admin.put('x/key', '0'),
+    prepare: ({ admin }) => admin.put('x/e', '0'),
     run: async (cell) => {
       for await (const item of open(cell)) {
         if (JSON.stringify(item instanceof Map ? [...item] : item).includes('last')) return;
       }
       assert(cell.signal.aborted, 'only the signal ends the iteration quietly');
     },
-    unblock: ({ admin }) => admin.put('x/key', '{"Metadata":"last"}'),
+    unblock: ({ admin }) => admin.put('x/e', '{"Metadata":"last"}'),
   };
 }
 
@@ -84,8 +84,8 @@ const shared = (subject: Subject): Subject => ({ ...subject, sharesLease: true }
 
 const blocked = (subject: Subject): Subject => ({
   ...subject,
-  prepare: ({ admin }) => admin.put('x/holder', ''),
-  unblock: ({ admin }) => admin.delete('x/holder'),
+  prepare: ({ admin }) => admin.put('x/1', ''),
+  unblock: ({ admin }) => admin.delete('x/1'),
 });
 
 const jobsOf = (client: ConnectedClient) =>
@@ -187,7 +187,7 @@ export const SUBJECTS = {
       assert.equal((await admin.range('x/', { prefix: true })).count + received.length, 1),
   },
   'barrier/wait': blocked({
-    run: ({ client, signal }) => createBarrier(client, 'x/holder').wait({ signal }),
+    run: ({ client, signal }) => createBarrier(client, 'x/1').wait({ signal }),
   }),
   view: {
     ...holder(
@@ -198,23 +198,23 @@ export const SUBJECTS = {
         assert.deepEqual(new Map(view), new Map(entries.map(({ key, value }) => [key, value])));
       },
     ),
-    prepare: ({ admin }) => admin.put('x/key', '0'),
+    prepare: ({ admin }) => admin.put('x/e', '0'),
   },
   observe: follower(({ client, signal }) => createElection(client, 'x').observe({ signal })),
   watchService: follower(({ client, signal }) => watchService(client, 'x', { signal })),
-  watch: follower(({ client, signal }) => client.watch('x/key', { signal })),
+  watch: follower(({ client, signal }) => client.watch('x/e', { signal })),
   'watch/typed': follower(({ client, signal }) => client.json('x/').watch({ signal })),
   'watch/v2': {
     ...follower(({ client, path, signal }) => client.v2.watch(path, { signal })),
     unblock: ({ admin, path }) => admin.v2.put(path, 'last'),
   },
   pages: reader(
-    ({ admin }) => admin.put('x/key', '0'),
+    ({ admin }) => admin.put('x/e', '0'),
     ({ client, signal }) => client.pages('x/', { prefix: true, signal }),
   ),
   history: reader(
-    ({ admin }) => admin.put('x/key', '0'),
-    ({ client, signal }) => client.history('x/key', { signal }),
+    ({ admin }) => admin.put('x/e', '0'),
+    ({ client, signal }) => client.history('x/e', { signal }),
   ),
   update: {
     run: ({ client, signal, finish }) =>
