@@ -18,7 +18,6 @@ import {
   describePosition,
 } from './contenders.ts';
 import {
-  BLANK_SOURCE,
   endpointOf,
   type Facts,
   hasOtherLog,
@@ -108,15 +107,17 @@ export function diagnose(given: Facts): Diagnosis {
 }
 
 /**
- * An automatic restore that awaits its members is nobody's choice, and holds only what its backup
- * holds. Beside other data, its members count as empty, so that it cannot outrank a survivor.
+ * An automatic restore that awaits its members is nobody's choice. If another source has all that
+ * it has restored, its members count as empty, so that it cannot outrank a survivor.
  */
 function withoutWaitingRestores(sources: readonly Source[]): readonly Source[] {
-  const isWaiting = ({ running }: Source): boolean => running?.wait?.kind === 'members';
-  if (!sources.some((source) => source.hasData && !isWaiting(source))) return sources;
-  const { lastIndex, commitIndex, hasData, ancestors } = BLANK_SOURCE;
-  const blank = { lastIndex, commitIndex, hasData, ancestors };
-  return sources.map((source) => (isWaiting(source) ? { ...source, ...blank } : source));
+  const isRedundant = ({ running, ancestors, lastIndex }: Source): boolean =>
+    running?.wait?.kind === 'members' &&
+    sources.some(
+      (each) => each.history === ancestors.at(-1)?.history && each.lastIndex >= lastIndex,
+    );
+  const blank = { lastIndex: 0, commitIndex: 0, hasData: false, ancestors: [] };
+  return sources.map((source) => (isRedundant(source) ? { ...source, ...blank } : source));
 }
 
 function unseenOf(seatings: readonly Seating[]): Seat[] {

@@ -60,3 +60,8 @@ t.test('without other data, the advice is that of the waiting members', async (t
   const { advice } = diagnose({ caller, sources: restored, unreadable: [] });
   t.match(advice.options[0]?.steps[0]?.text, wait.remedy);
 });
+
+t.test('a restore that is ahead of the survivor keeps its rank', async (t) => {
+  const sources = [...restored, { ...survivor, lastIndex: 5, commitIndex: 5 }];
+  t.match(diagnose({ caller, sources, unreadable: [] }).histories[0], { id: '', name: 'A' });
+});

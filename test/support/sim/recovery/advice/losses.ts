@@ -96,6 +96,10 @@ export function checkLeastLoss(
     const isReplaced =
       beginOf(holding.history, holding) < beginOf(history, base) || isAfter(base, holding);
     if (sharedCount === keys.size || isReplaced) continue;
+    // An automatic restore without a leader is a copy of its timeline, which is judged by itself.
+    const isTimeline = (each: Holding): boolean =>
+      each.source.kind === 'backup' && [...keys].every((key) => each.keys.has(key));
+    if (holding.volume?.isAutoRestored && !holding.history && holdings.some(isTimeline)) continue;
     const isSuccessor = isAfter(holding, base) && sharedCount > 0;
     const what = `${kept.size} writes${isSuccessor ? ' of an abandoned timeline' : ''}`;
     const detail = (): string => `"${option.title}" keeps ${what}, and not ${describe(holding)}`;
