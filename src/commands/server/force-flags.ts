@@ -12,11 +12,11 @@ import { rejectArguments } from '../line/errors.ts';
  * @throws CommandError
  */
 export function readForceFlags(
-  { get, isGiven, label }: ServerSettings,
+  { get, label }: ServerSettings,
   isForced: boolean,
   isAddressGiven: boolean,
 ): ServerConfig['forceNewCluster'] {
-  const given = isGiven('bump-revision') ? readBump(get) : undefined;
+  const given = readBump(get);
   const acceptsDataLoss = get('accept-data-loss');
   const bumpRevision = checkBump(given, get('mark-compacted'));
   if (isForced)
