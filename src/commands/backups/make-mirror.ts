@@ -96,7 +96,7 @@ export const command: Command = defineCommand({
     const destinationPrefix = readDestinationPrefix(argv, prefix);
     const startRevision = argv.rev === undefined ? 0 : integerFlag('rev')(argv.rev);
     const operationsMax = readOperationsMax(argv);
-    const extraKeys = readExtraKeys(argv, startRevision, context);
+    const extraKeys = readExtraKeys(argv, startRevision);
     const { client, settings } = await openInvocation(context, argv, undefined, 'history');
     const destinationSettings = await completeLogin(context, {
       ...settings,
@@ -154,9 +154,9 @@ function readDestinationPrefix(argv: Argv, prefix: Buffer): Buffer {
   return given === undefined ? prefix : textToBytes(given);
 }
 
-function readExtraKeys(argv: Argv, startRevision: number, context: CommandContext): ExtraKeys {
+function readExtraKeys(argv: Argv, startRevision: number): ExtraKeys {
   const keeps = argv['keep-extra'];
-  if (argv['delete-extra'] !== true) return (keeps ?? context.isEtcdctl) ? 'keep' : 'stop';
+  if (argv['delete-extra'] !== true) return keeps === true ? 'keep' : 'stop';
   if (keeps === true) rejectArguments('give --delete-extra or --keep-extra, not both');
   if (startRevision > 0)
     rejectArguments('--delete-extra needs the initial copy, which --rev skips');

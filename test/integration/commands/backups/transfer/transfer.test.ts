@@ -248,13 +248,13 @@ t.test('make-mirror, if the destination has keys that the source lacks', async (
     const err =
       /4 keys that .* \("to\/a", "to\/c", "to\/e", \.\.\.\).*--delete-extra.*--keep-extra/;
     t.match(await source.run(line), { exitCode: 1, err });
+    t.match(await source.run(`etcdctl --endpoints ${source.endpoint} ${line}`), { err });
     t.strictSame(await pairsOf(target.client, 'to/'), old);
   });
 
   for (const [words, expected] of [
     [`${line} --delete-extra`, ['to/b=new', 'to/d=new']],
     [`${line} --keep-extra`, kept],
-    [`etcdctl --endpoints ${source.endpoint} ${line}`, kept],
   ] as const) {
     await t.test(words.replaceAll(/ \S+:\d+/g, ''), async (t) => {
       const mirror = source.start(words);
