@@ -171,7 +171,7 @@ async function runLine(
     throw word === 'help' ? new HelpRequest(rest) : unknownCommand(word);
   }
   if ('subcommands' in command) rejectSubcommand(argv, command);
-  if (!context.isEtcdctl) checkClientVariables(context.terminal.environment);
+  if (!context.isEtcdctl) checkClientVariables(context.terminal.environment, line);
   if ('run' in command) await command.run(argv, withFormat(context, command, argv), loadTable);
 }
 

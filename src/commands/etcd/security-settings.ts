@@ -1,12 +1,12 @@
 /**
  * Recognizes the name of a security setting. etcd ignores a config key or an environment variable
  * that it does not know. kvorum refuses to start if the setting may be meant to protect the server,
- * or is a misspelling of one that is not given.
+ * or is a misspelling of the data directory or of a backup setting.
  */
 
 import { closestMatch } from '../../base/suggestions.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
-import { ETCD_FLAGS, OBSOLETE_FLAGS } from './flags.ts';
+import { ETCD_FLAGS } from './flags.ts';
 import type { GivenFlags } from './go-flags.ts';
 
 /** A config key or an environment variable that names no flag. */
@@ -34,14 +34,8 @@ const SUPERSEDED: ReadonlyMap<string, string> = new Map([
   ['peer-ca-file', 'peer-trusted-ca-file'],
 ]);
 
-/** Names that are close to a flag, but are not misspelled. */
-const OTHER_NAMES = [
-  'conf-file',
-  'log-output',
-  'check-config',
-  'config-file',
-  ...SUPERSEDED.keys(),
-];
+/** The flags without which a member starts empty, or makes no backups. */
+const DATA_FLAGS = /^(?:data-dir$|backup-)/;
 
 /**
  * Returns true if a name contains a security term, or is a misspelling of a flag that does.
@@ -59,7 +53,7 @@ export function requestsProtection(name: string, value: string): boolean {
   return !DISABLED.test(value) && isSecuritySetting(name);
 }
 
-/** Checks that ignoring a setting drops no protection or intended value. @throws CommandError */
+/** Checks that ignoring a setting drops no protection and no data. @throws CommandError */
 export function checkUnknownSetting(setting: UnknownSetting, given: GivenFlags): void {
   const { name, flag, value, where } = setting;
   const remedy = "correct or remove it (see 'kvorum etcd --help')";
@@ -68,17 +62,11 @@ export function checkUnknownSetting(setting: UnknownSetting, given: GivenFlags):
     const text = `unknown security setting ${where}: kvorum cannot enforce it; ${remedy}`;
     throw new CommandError(ExitCode.Error, text);
   }
-  const meant = closestMatch(flag, ETCD_FLAGS.keys());
+  const meant = closestMatch(flag, ETCD_FLAGS.keys()) ?? '';
   // A unit often passes a variable of its own to the flag, as in `--data-dir $ETCD_DATADIR`.
-  if (value === '' || meant === undefined || given.has(meant) || isOtherName(flag, meant)) return;
+  if (value === '' || !DATA_FLAGS.test(meant) || given.has(meant)) return;
   throw new CommandError(
     ExitCode.Error,
     `unknown setting ${where}: it resembles ${meant}; ${remedy}`,
   );
-}
-
-/** Returns true for a name that etcd's images or its earlier releases define. */
-function isOtherName(name: string, meant: string): boolean {
-  if (name.endsWith('-dir')) return meant !== 'data-dir';
-  return OBSOLETE_FLAGS.includes(name) || OTHER_NAMES.includes(name) || meant === 'version';
 }

@@ -7,7 +7,7 @@
 import { ETCD_VERSION } from '../../../include/gateway.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 import type { TypedLine } from '../line/job-flags.ts';
-import { checkEtcdctlVariables } from '../line/misspelt-variables.ts';
+import { checkClientVariables } from '../line/misspelt-variables.ts';
 import { environmentName, type Flags, GLOBAL_FLAGS } from '../line/settings.ts';
 import { translateV2, typedV2 } from './v2-line.ts';
 import {
@@ -105,7 +105,7 @@ export async function readEtcdctl(
   if (unsupportedReason !== undefined)
     throw new CommandError(ExitCode.BadFeature, `${command}: ${unsupportedReason}`);
 
-  if (program === 'etcdctl' && !isV2) checkEtcdctlVariables(environment, words);
+  if (program === 'etcdctl' && !isV2) checkClientVariables(environment, words, 'ETCDCTL');
   const line = [...args];
   // The file may be restored by etcd's own etcdutl. A later --format overrides this one.
   if (subcommand === 'snapshot save') line.splice(nextPlace + 1, 0, '--format=etcd');

@@ -18,30 +18,25 @@ export const CLIENT_VARIABLES: readonly string[] = [
   ...['conf', 'config', 'data-dir'],
 ].map(environmentName);
 
-/** Checks the KVORUM_* variables. @throws CommandError */
-export function checkClientVariables(environment: Environment): void {
-  for (const [name, meant] of misspeltVariables(environment, CLIENT_VARIABLES)) {
-    throw unknownVariables([[name, meant]]);
-  }
-}
-
 /**
- * Checks the ETCDCTL_* variables. Many files set a name of etcdctl v2 beside that of v3, so a
- * misspelling passes if its setting is given too.
+ * Checks the variables of a command line. A misspelling passes if its setting is given too, because
+ * it may be a script's own variable, or the name that etcdctl v2 reads.
  *
  * @throws CommandError
  */
-export function checkEtcdctlVariables(environment: Environment, words: readonly string[]): void {
-  const flags = new Map(
-    Object.keys(GLOBAL_FLAGS).map((flag) => [
-      environmentName(flag).replace('KVORUM', 'ETCDCTL'),
-      `--${flag}`,
-    ]),
-  );
-  for (const [name, meant] of misspeltVariables(environment, [...flags.keys()])) {
-    if (environment[meant] || words.some((word) => word.split('=')[0] === flags.get(meant)))
-      continue;
-    throw unknownVariables([[name, meant]]);
+export function checkClientVariables(
+  environment: Environment,
+  words: readonly string[],
+  prefix: 'KVORUM' | 'ETCDCTL' = 'KVORUM',
+): void {
+  const names =
+    prefix === 'KVORUM' ? CLIENT_VARIABLES : Object.keys(GLOBAL_FLAGS).map(environmentName);
+  const withPrefix = (name: string): string => name.replace('KVORUM', prefix);
+  const flagged = words
+    .filter((word) => word.startsWith('--'))
+    .map((word) => withPrefix(environmentName(word.slice(2).split('=')[0]!)));
+  for (const [name, meant] of misspeltVariables(environment, names.map(withPrefix))) {
+    if (!environment[meant] && !flagged.includes(meant)) throw unknownVariables([[name, meant]]);
   }
 }
 

@@ -43,7 +43,7 @@ t.test('the variables of clients, jobs, images and Services pass everywhere', as
     { KVORUM_EMPTY: '' },
   );
   t.doesNotThrow(() => checkVariables(environment));
-  t.doesNotThrow(() => checkClientVariables(environment));
+  t.doesNotThrow(() => checkClientVariables(environment, []));
 });
 
 t.test("a client command rejects a misspelling, but not an application's variable", async (t) => {
@@ -57,13 +57,17 @@ t.test("a client command rejects a misspelling, but not an application's variabl
     const { err } = await runCommand(words, { environment: { [name]: 'x' } });
     t.match(err, `unknown environment variable ${name} (did you mean ${meant}?)`);
   }
-  t.doesNotThrow(() => checkClientVariables(setAll('KVORUM_', 'PREFIX PID ENDPOINTS_2 USER_B')));
+  t.doesNotThrow(() =>
+    checkClientVariables(setAll('KVORUM_', 'PREFIX PID ENDPOINTS_2 USER_B'), []),
+  );
+  t.doesNotThrow(() => checkClientVariables(setAll('KVORUM_', 'ENDPOINT'), ['--endpoints=a:1']));
+  t.doesNotThrow(() => checkClientVariables(setAll('KVORUM_', 'ENDPOINT ENDPOINTS'), []));
   const environment = setAll('ETCDCTL_', 'ENDPOINT ENDPOINTS CA_FILE');
   t.match(await runCommand(['etcdctl', 'del'], { environment }), { err: /needs one argument/ });
 });
 
-t.test('kvorum etcd rejects a misspelled setting', async (t) => {
-  for (const name of ['DATADIR', 'DAT_DIR', 'BACKUP_TARGT', 'BACKUP_RECIPIENT', 'INITAL_CLUSTER']) {
+t.test('kvorum etcd rejects a misspelled data directory or protection', async (t) => {
+  for (const name of ['DATADIR', 'DAT_DIR', 'BACKUP_TARGT', 'BACKUP_RECIPIENT']) {
     await t.rejects(readOptions([], setAll('ETCD_', name)), { message: `setting ETCD_${name} ` });
   }
   await t.rejects(readOptions([], setAll('KVORUM_', 'BACKUP_RECIPIENTS')), /does not read KVORUM/);
@@ -72,7 +76,8 @@ t.test('kvorum etcd rejects a misspelled setting', async (t) => {
 t.test("kvorum etcd starts with the variables of etcd's images and units", async (t) => {
   const own = `VERSION VER UNSUPPORTED_ARCH CONF_FILE CONF_DIR BASE_DIR BIN_DIR SSL_DIR VOLUME_DIR
     TMP_DIR ON_K8S DAEMON_USER DAEMON_GROUP IMAGE IMAGE_TAG OPTS USER HOME LOG_OUTPUT ENDPOINTS
-    ACTIVE_ENDPOINTS CLUSTER_DOMAIN START_FROM_SNAPSHOT DISASTER_RECOVERY NEW_MEMBERS_ENV_FILE`;
+    ACTIVE_ENDPOINTS CLUSTER_DOMAIN START_FROM_SNAPSHOT DISASTER_RECOVERY NEW_MEMBERS_ENV_FILE
+    LOGDIR NAME_1 ENABLE_V3 DISCOVERY_URL`;
   const environment = {
     ...setAll('ETCD_', own),
     ...setAll('KVORUM_', 'DATA_DIR CACERT CERT KEY USER AUTH_JWT_TOKEN'),
