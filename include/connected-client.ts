@@ -101,8 +101,7 @@ export type ClientExtensions = AsyncDisposable & {
 /**
  * A client with the methods of Client and of ClientExtensions. Disposing of it closes it.
  *
- * A wrong argument type, or a misspelled field that would change what a transaction writes, fails
- * with FrameMalformed. Any other unknown option emits one process warning. Results can be passed to
+ * A wrong argument type or an unknown option fails with FrameMalformed. Results can be passed to
  * JSON.stringify.
  */
 export type ConnectedClient = ClientExtensions & Omit<CoreClient, keyof ClientExtensions>;

@@ -4,8 +4,9 @@
  *
  * A number that JavaScript rounds keeps its digits. Its value usually says which digits those are.
  * It is *ambiguous* if different stored numbers round to that value, or if the value is as short
- * as a literal, such as 2.5. Its digits then follow from the object that it is in: one that the
- * function received, a spread copy of one, an unchanged item of a list, or its only changed item.
+ * as a literal, such as 2.5. Its digits then follow from its place in an object that the function
+ * received, or in a spread copy of one. Anywhere else it is *doubtful*, and the update throws if a
+ * stored number with that value is gone, because it may have moved there.
  */
 
 import { types } from 'node:util';
@@ -23,6 +24,9 @@ type Writer = {
   /** A property of each object around an ambiguous number. It holds an index into `marked`. */
   readonly mark: symbol;
   readonly marked: Source[];
+  /** The stored numbers behind `rounded` that the result has not kept so far. */
+  readonly missing: Set<Source>;
+  readonly doubtful: Set<unknown>;
 };
 
 /** The stored part that a value replaces, and whether the value is known to descend from it. */
@@ -35,10 +39,20 @@ export async function updateExactly<T>(
 ): Promise<{ value: T; text: string }> {
   const [source, current] = [parseSource(stored), JSON.parse(stored)];
   const rounded = roundedNumbers(source);
-  const writer: Writer = { sources: new Map(), rounded, mark: Symbol('stored'), marked: [] };
+  const writer: Writer = {
+    sources: new Map(),
+    rounded,
+    mark: Symbol('stored'),
+    marked: [],
+    missing: new Set(),
+    doubtful: new Set(),
+  };
   recordSources(writer, current, source);
   const value = await change(current);
   const text = required(write(writer, resolve(value, ''), { source, isCertain: true }), value);
+  for (const { text: digits } of writer.missing) {
+    if (writer.doubtful.has(Number(digits))) throw unclear(Number(digits));
+  }
   if (writer.marked.length > 0) unmark(writer, value);
   return { value, text: text === source.text ? stored : text };
 }
@@ -64,6 +78,7 @@ function recordSources(writer: Writer, value: unknown, source: Source): boolean 
   const parts = source.fields ?? source.items?.entries();
   if (parts === undefined) {
     const texts = writer.rounded.get(value);
+    if (texts !== undefined) writer.missing.add(source);
     return texts !== undefined && (texts.length > 1 || !isDistinctive(value as number));
   }
   writer.sources.set(value, source);
@@ -110,6 +125,9 @@ function write(writer: Writer, value: unknown, replaced: Origin): string | undef
   if (!hasFields(value)) return writeScalar(writer, value, replaced);
   const own = ownSource(writer, value);
   const origin = own === undefined ? replaced : { source: own, isCertain: true };
+  if (own === undefined && writer.rounded.size > 0) {
+    for (const part of Object.values(value)) if (hasTwin(writer, part)) writer.doubtful.add(part);
+  }
   if (Array.isArray(value)) return writeItems(writer, value, origin);
   return writeFields(writer, value, origin);
 }
@@ -118,13 +136,29 @@ function writeScalar(writer: Writer, value: unknown, origin: Origin): string | u
   const { source, isCertain } = origin;
   const isKept = source !== undefined && isScalar(source) && JSON.parse(source.text) === value;
   const texts = writer.rounded.get(value) ?? [];
-  if (isKept && (isCertain || texts.length < 2)) return source.text;
-  if (texts.length === 0 || (!isKept && !isDistinctive(value as number))) return stringify(value);
+  if (isKept && (isCertain || texts.length < 2)) {
+    writer.missing.delete(source);
+    return source.text;
+  }
+  if (texts.length === 0) return stringify(value);
+  if (!isKept && !isDistinctive(value as number)) {
+    writer.doubtful.add(value);
+    return stringify(value);
+  }
   if (texts.length === 1) return texts[0];
-  throw new Error(
-    `JavaScript rounds several stored numbers to ${value}, and the result does not show which ` +
-      'one it has: keep or spread the object that the number is in, or edit the value through ' +
-      'client.text()',
+  throw unclear(value);
+}
+
+/** Returns true if different stored numbers round to this value. */
+function hasTwin({ rounded }: Writer, value: unknown): boolean {
+  return (rounded.get(value)?.length ?? 0) > 1;
+}
+
+function unclear(value: unknown): Error {
+  return new Error(
+    `JavaScript rounds a stored number to ${value}, and the result does not show which digits ` +
+      'belong where: leave such numbers in their fields, in the received objects or spread ' +
+      'copies, or edit the value through client.text()',
   );
 }
 
@@ -137,6 +171,12 @@ function writeFields(writer: Writer, record: JsonRecord, { source, isCertain }: 
     if (text === undefined) continue;
     isSame &&= text === field?.text;
     parts.push(`${JSON.stringify(name)}:${text}`);
+  }
+  // A number that is gone from its field may have moved to the field of its twin.
+  for (const [name, field] of writer.rounded.size > 0 ? (source?.fields ?? []) : []) {
+    const stored = Number(field.text);
+    const isGone = hasTwin(writer, stored) && fieldOf(record, name) !== stored;
+    if (isGone && Object.values(record).includes(stored)) throw unclear(stored);
   }
   return isSame && parts.length === source?.fields?.size ? source.text : `{${parts}}`;
 }
@@ -159,7 +199,7 @@ function writeItems(writer: Writer, given: readonly unknown[], list: Origin): st
 
 /**
  * Pairs the items that have no source of their own with equal stored ones, in order. Items that
- * look alike are paired with certainty only if none was added or removed.
+ * look alike are paired with certainty only if all are where they were.
  */
 function equalItems(
   writer: Writer,
@@ -182,7 +222,9 @@ function equalItems(
   const origins = new Map<number, Origin>();
   for (const { sources, positions } of groups.values()) {
     if (sources.length === 0) continue;
-    const isCertain = sources.length === positions.length;
+    const isCertain =
+      sources.length === positions.length &&
+      (sources.length === 1 || positions.every((at, n) => stored[at] === sources[n]));
     for (const [n, at] of positions.entries()) origins.set(at, { source: sources[n], isCertain });
   }
   return origins;

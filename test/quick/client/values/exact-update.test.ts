@@ -103,15 +103,25 @@ for (const options of [undefined, RAW]) {
 
   t.test(`numbers that round alike are never confused ${mode}`, async (t) => {
     const [a, b] = ['9007199254740992', '9007199254740993'];
-    t.equal(await run(`{"a":${a},"b":${b}}`, (old) => ({ b: old.b })), `{"b":${b}}`);
-    t.equal(await run(`[${a},${b}]`, (old) => [0, ...old]), `[0,${a},${b}]`);
+    t.equal(
+      await run(`{"a":${a},"b":${b}}`, (old) => ({ ...old, c: 1 })),
+      `{"a":${a},"b":${b},"c":1}`,
+    );
+    t.equal(await run(`[${a},${b}]`, (old) => [...old, 0]), `[${a},${b},0]`);
     const items = `[{"id":${a},"done":true},{"id":${b},"done":false}]`;
     const finish = (old) => [{ ...old[1], done: true }];
     t.equal(await run(items, finish), `[{"id":${b},"done":true}]`);
     const result: object[] = [];
     await run(items, (old) => result.push(...finish(old)) && result);
     t.strictSame(Reflect.ownKeys(result[0]!), ['id', 'done']);
-    const unclear = /several stored numbers.*client.text/;
+    const unclear = /which digits belong where.*client.text/;
+    const moves = [
+      [`[${a},${b},5]`, ([first, ...rest]) => [...rest, first]],
+      [`{"prev":${a},"cur":${b}}`, (old) => ({ ...old, prev: old.cur, cur: 0 })],
+      [`{"x":{"id":${a}},"y":{"id":${b}}}`, (old) => ({ x: { id: old.y.id } })],
+      ['{"a":19.990000000000000001}', (old) => ({ b: old.a })],
+    ] as const;
+    for (const [stored, move] of moves) await t.rejects(run(stored, move), unclear, stored);
     await t.rejects(
       run(`[${a},${b}]`, (old) => old.slice(1)),
       unclear,

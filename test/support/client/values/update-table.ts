@@ -151,8 +151,15 @@ const EDITS: Record<string, Edit> = {
   ),
 };
 
-/** The edits that rebuild and change several items, so that their origins are lost. */
-const REBUILDING = ['literals with the fields of the items', 'structuredClone: swap the IDs'];
+const TWINS = ['integers that round alike', 'decimals that round to short ones'];
+
+/** The edits that lose the origin of a number with a twin, and the numbers that this affects. */
+const UNCLEAR: Record<string, readonly string[]> = {
+  'literals with the fields of the items': TWINS,
+  'structuredClone: swap the IDs': TWINS,
+  'structuredClone: remove an item': TWINS,
+  'structuredClone: replace an item by a literal': ['integers that round alike'],
+};
 
 /** Runs `update` on a stored text. Returns the text that it writes, if any. */
 export async function writtenBy<T>(
@@ -226,7 +233,7 @@ export const CELLS: readonly Cell[] = Object.entries(EDITS).flatMap(([style, edi
       const inField = (old: { items: Item[] }) => ({ ...old, items: edit(old.items) });
       const outer = list && z.looseObject({ items: list });
       const field = `{"items":${text},"version":2}`;
-      const isUnclear = numbers.includes(' that round ') && REBUILDING.includes(style);
+      const isUnclear = UNCLEAR[style]?.includes(numbers) === true;
       const cell = { isRefused: kind === 'a schema that alters' || isUnclear };
       return [
         { ...cell, name, run: (library) => outcomeOf(library, text, edit, list, options) },
