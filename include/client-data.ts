@@ -12,10 +12,7 @@ export type Bytes = string | Uint8Array;
 
 /** Options that every request accepts. */
 export type CallOptions = {
-  /**
-   * Request timeout in milliseconds; Infinity disables it. For a write that waits behind others of
-   * one key, it restarts whenever one of those is answered. Default: the client's timeout.
-   */
+  /** Request timeout in milliseconds; Infinity disables it. Default: the client's timeout. */
   readonly timeoutMs?: number;
   /**
    * Cancels the request, which then rejects with the signal's reason. A write that was already sent

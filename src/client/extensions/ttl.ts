@@ -13,6 +13,7 @@ import { hasCode } from '../../base/errors.ts';
 import { turnKey, turnKeys } from '../operations/key-turns.ts';
 import { runtimeOf } from '../operations/runtime.ts';
 import { checkCount, invalidArgument } from '../requests/argument-checks.ts';
+import { withCopiedBuffers } from '../requests/copied-buffers.ts';
 
 /** The methods that write keys. */
 export type Writes = Pick<Client, 'put' | 'delete' | 'compareAndSwap' | 'compareAndDelete' | 'txn'>;
@@ -33,12 +34,14 @@ export function expiringWrites(client: Client, plain: Writes): Writes {
     );
   return {
     ...plain,
-    put: (key, value, options) =>
-      options !== undefined && hasTtl(options)
-        ? leased(key, options, (put) => client.put(key, value, put))
-        : plain.put(key, value, options),
-    compareAndSwap: async (key, expected, value, options = {}) => {
-      if (!hasTtl(options)) return plain.compareAndSwap(key, expected, value, options);
+    put: (given, bytes, options) => {
+      if (options === undefined || !hasTtl(options)) return plain.put(given, bytes, options);
+      const [key, value] = withCopiedBuffers([given, bytes] as const);
+      return leased(key, options, (put) => client.put(key, value, put));
+    },
+    compareAndSwap: async (given, test, bytes, options = {}) => {
+      if (!hasTtl(options)) return plain.compareAndSwap(given, test, bytes, options);
+      const [key, expected, value] = withCopiedBuffers([given, test, bytes] as const);
       return leased(key, options, async (put) => {
         const reply = await client.compareAndSwap(key, expected, value, put);
         if (!reply.succeeded) await revoke(client, [put.lease], options);
@@ -51,7 +54,7 @@ export function expiringWrites(client: Client, plain: Writes): Writes {
             turns.take(
               turnKeys(prefix, transaction),
               options?.signal,
-              () => withLeases(grant, transaction),
+              () => withLeases(grant, withCopiedBuffers(transaction)),
               (withIds) => client.txn(withIds, options),
             ),
           )

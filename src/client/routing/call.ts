@@ -26,6 +26,7 @@ import {
 import { type BagItem, NOT_IN_BAG } from '../../base/bag.ts';
 import { isReadTxn } from '../../rpc/codecs/request-columns.ts';
 import { REQUESTS } from '../../rpc/codecs/request-table.ts';
+import { withCopiedBuffers } from '../requests/copied-buffers.ts';
 import type { Session } from './session.ts';
 import type { Span } from './written-keys.ts';
 
@@ -63,6 +64,12 @@ export type CallTurn<LinkType> = {
   readonly call: Call<LinkType>;
   /** The keys that it may change. */
   spans: readonly Span<CallTurn<LinkType>>[];
+  /** The number of conflicts with earlier writes that remain. */
+  waitCount: number;
+  /** The later writes that wait for it, once per conflict. */
+  followers: CallTurn<LinkType>[] | undefined;
+  /** Its timeout is the client's default, which restarts while the write waits. */
+  hasDefaultTimeout: boolean;
   /** It no longer waits for an earlier write of its keys, and is not done. */
   isActive: boolean;
   /** Its neighbours among the active writes. */
@@ -202,15 +209,6 @@ export function createCall<LinkType>(
 export function copyBuffers<LinkType>(call: Call<LinkType>): void {
   call.request = withCopiedBuffers(call.request);
   if (call.write !== undefined) call.write = writeOf(call.request);
-}
-
-function withCopiedBuffers<T>(value: T): T {
-  if (typeof value !== 'object' || value === null) return value;
-  if (value instanceof Uint8Array) return Buffer.from(value) as T;
-  if (Array.isArray(value)) return value.map(withCopiedBuffers) as T;
-  const copy: T = { ...value };
-  for (const name in copy) copy[name] = withCopiedBuffers(copy[name]);
-  return copy;
 }
 
 /** Returns when a response is overdue: the time of the status probe, or after it the deadline. */

@@ -6,6 +6,7 @@ import { onAbort } from '../../base/abort.ts';
 import { assert } from '../../base/assert.ts';
 import { mayHaveTakenEffect } from './call.ts';
 import { parseEndpoint } from './endpoint.ts';
+import type { LinkCall } from './link.ts';
 import type { Router } from './router.ts';
 
 /**
@@ -46,10 +47,8 @@ export function createSendRequest(
         // Without `convert`, the result's type defaults to the body's.
         resolve(convert === undefined ? (body as never) : convert(body));
       };
-      if (!signal) {
-        router.start(request, only, timeoutMs, settle, reject);
-        return;
-      }
+      if (!signal)
+        return noteTimeout(router.start(request, only, timeoutMs, settle, reject), options);
       const stopListening = onAbort(signal, () => {
         if (call !== undefined && UNSENT_ONLY in signal && mayHaveTakenEffect(call)) {
           call.timeoutMs = Number.POSITIVE_INFINITY;
@@ -67,7 +66,12 @@ export function createSendRequest(
         reject(error);
       };
       const call = router.start(request, only, timeoutMs, onReply, onError);
+      noteTimeout(call, options);
     });
+}
+
+function noteTimeout(call: LinkCall | undefined, { timeoutMs }: CallOptions): void {
+  if (call?.turn !== undefined) call.turn.hasDefaultTimeout = typeof timeoutMs !== 'number';
 }
 
 /** Returns a reply's body. A link decodes a reply as its request's type, so any other is a bug. */

@@ -32,6 +32,18 @@ for (const [name, first] of Object.entries(WRITES)) {
   });
 }
 
+t.test('a write that waits keeps the bytes that it was called with', async (t) => {
+  for (const options of [{}, TTL]) {
+    const [key, value] = [Buffer.from('reused'), Buffer.from('good')];
+    const writes = [texts.put('reused', 'first'), client.put(key, value, options)];
+    if (options === TTL) writes.push(client.put(Buffer.from('leased'), value, options));
+    for (const bytes of [key, value]) bytes.fill('X');
+    await Promise.all(writes);
+    t.equal(await texts.get('reused'), 'good');
+  }
+  t.equal(await texts.get('leased'), 'good');
+});
+
 t.test('a slow codec delays only its key, and a failed or cancelled write frees it', async (t) => {
   const encoded = Promise.withResolvers<string>();
   const slow = client.collection('', { encode: () => encoded.promise, decode: String });

@@ -37,10 +37,10 @@ function applying(applied: string[]): Script {
 }
 
 /** Returns a client whose writes stay unanswered, and a way to see all that it has sent. */
-async function stalled(t: Test, environment?: Parameters<typeof connectTo>[3]) {
+async function stalled(t: Test, options = PATIENT, environment?: Parameters<typeof connectTo>[3]) {
   const writes: IncomingRequest[] = [];
   const node = await startFakeNode(0, serve(0));
-  const client = connectTo(t, [node], PATIENT, environment);
+  const client = connectTo(t, [node], options, environment);
   await client.put('opens', 'the session');
   node.script = (incoming) => {
     if (incoming.request.type === FrameType.Range) serve(0)(incoming);
@@ -192,9 +192,59 @@ for (const [name, first, second, waits] of PAIRS) {
   t.test(`${name} ${waits ? 'waits for the earlier write' : 'is pipelined'}`, async (t) => {
     const { client, sent } = await stalled(t);
     void Promise.allSettled([first(client), second(client), put('0')(client)]);
-    t.equal((await sent()).length, waits ? 1 : 3);
+    t.equal((await sent()).length, waits ? 2 : 3);
   });
 }
+
+t.test('a burst to one key delays no other key, lease or administration', async (t) => {
+  const { client, sent } = await stalled(t);
+  void Promise.allSettled([
+    putAll(client, numbers(5), 'a'),
+    client.put('b', ''),
+    client.grantLease(5),
+    client.revokeLease(5n),
+    client.addRole('role'),
+  ]);
+  const { Put, LeaseGrant, LeaseRevoke, Auth } = FrameType;
+  const types = (await sent()).map(({ request }) => request.type);
+  t.strictSame(types, [Put, Put, LeaseGrant, LeaseRevoke, Auth]);
+});
+
+t.test('no write is sent before the earlier ones of its keys are done', async (t) => {
+  const { client, sent } = await stalled(t);
+  const random = createRandom(11);
+  const cancel = new AbortController();
+  // The condition identifies the call. There are more ranges than the client compares.
+  const calls = numbers(400).map((_, id) => {
+    const [from, length] = [random.below(250), random.below(2) * (1 + random.below(3))];
+    const then = [
+      { delete: Buffer.of(from), rangeEnd: Buffer.from(length ? [from + length] : []) },
+    ];
+    const isCancelled = random.below(10) === 0;
+    const signal = isCancelled ? cancel.signal : undefined;
+    const result = client.txn({ when: [{ key: 'id', version: id }], then }, { signal });
+    result.catch(() => {});
+    return { from, to: from + (length || 1), isDone: isCancelled };
+  });
+  cancel.abort();
+  const early: number[] = [];
+  while (calls.some(({ isDone }) => !isDone)) {
+    const batch = (await sent()).splice(0);
+    const ids = batch.map(({ request }) =>
+      request.type === FrameType.Txn ? request.body.compares[0]!.counter : -1,
+    );
+    for (const id of ids) {
+      const { from, to, isDone } = calls[id]!;
+      const passes = calls
+        .slice(0, id)
+        .some((call) => !call.isDone && call.from < to && from < call.to);
+      if (passes && !isDone) early.push(id);
+    }
+    for (const id of ids) calls[id]!.isDone = true;
+    batch.forEach(serve(0));
+  }
+  t.strictSame(early, []);
+});
 
 t.test('a write that waits keeps the bytes that it was called with', async (t) => {
   const applied: string[] = [];
@@ -222,11 +272,16 @@ t.test('a cancelled write is skipped, and the next one is sent', async (t) => {
 
 t.test('a burst to one key outlasts the timeout, but not an outage', async (t) => {
   let nowMs = 0;
-  const { client, sent } = await stalled(t, {
-    clock: { ...createSystemClock(), nowMs: () => nowMs },
-  });
-  const puts = numbers(6).map((value) => client.put('a', value, { timeoutMs: 50 }));
+  const { client, sent } = await stalled(
+    t,
+    { requestTimeoutMs: 50 },
+    {
+      clock: { ...createSystemClock(), nowMs: () => nowMs },
+    },
+  );
+  const puts = numbers(6).map((value) => client.put('a', value));
   const outcomes = Promise.allSettled(puts);
+  const explicit = client.put('a', 'late', { timeoutMs: 50 }).catch(() => nowMs);
   for (let answered = 0; answered < 4; answered += 1) {
     nowMs += 30;
     // A read with an expired deadline shows that the client has checked all deadlines.
@@ -235,6 +290,7 @@ t.test('a burst to one key outlasts the timeout, but not an outage', async (t) =
     serve(0)((await sent()).find(isNext)!);
     await puts[answered];
   }
+  t.equal(await explicit, 60, 'the timeout of a single call does not restart');
   nowMs += 50;
   t.match(await outcomes, [
     ...numbers(4).map(() => ({ status: 'fulfilled' })),
