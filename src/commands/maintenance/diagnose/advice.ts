@@ -92,7 +92,7 @@ type Decision = Omit<Advice, 'unseen'>;
 /** The facts, with their histories. */
 type Case = Facts & { readonly histories: readonly History[] };
 
-const COMPACTED = 'Earlier revisions are compacted, so watchers must read the keys again.';
+const SKIPPED = 'Clients that have seen a later revision must read the keys again.';
 
 /** Returns the histories among the facts, and what to do. */
 export function diagnose(given: Facts): Diagnosis {
@@ -408,7 +408,7 @@ function rebuildOption({ caller, histories }: Case, seating: Seating, source: So
   const known = describeLosses(histories, history, [source]);
   const effect = {
     keeps: history.name,
-    loses: [later, known, COMPACTED].filter(Boolean).join(' '),
+    loses: [later, known, SKIPPED].filter(Boolean).join(' '),
   };
   if (isArchive(source)) {
     const { steps, voterCount } = planRestore(caller, seating, source);
