@@ -522,6 +522,8 @@ export type Store = {
   /** Records that the store has served for a while without crashing (see StoreLocation.confirm). */
   readonly confirm: () => Promise<void>;
   readonly size: () => StoreSize;
+  /** Returns the number of changes that the file holds. */
+  readonly storedChangeCount: () => number;
   /** Returns the size of the value cache (RECENT_BYTES_MAX). */
   readonly cachedBytes: () => number;
   /** As ByteMap.lastCommitMs. */

@@ -184,6 +184,7 @@ function deletionOperations(store: OpenStore): Store['deletions'] {
 function fileOperations(store: OpenStore) {
   return {
     size: () => store.state.map.size(),
+    storedChangeCount: () => store.state.map.tableSizes()[Table.Revisions]!.pairCount,
     cachedBytes: () => store.state.valueCache.value.sizeBytes,
     lastCommitMs: () => store.state.map.lastCommitMs(),
     defragment: (control) => store.state.map.defragment(control),

@@ -50,7 +50,7 @@ export type DiskSpaceOptions = {
   readonly raft: Pick<Raft, 'log'>;
   readonly store: Pick<
     Store,
-    'size' | 'durableApplied' | 'keyCount' | 'revision' | 'compactRevision'
+    'size' | 'durableApplied' | 'keyCount' | 'storedChangeCount' | 'revision' | 'compactRevision'
   >;
   readonly clock: Pick<Clock, 'nowMs'>;
   readonly log: Log;
@@ -161,7 +161,9 @@ export class DiskSpace {
   #demand(): Demand {
     const { store } = this.#options;
     const { dbSizeBytes: sizeBytes, dbSizeInUseBytes: inUseBytes } = store.size();
-    const recordCount = store.keyCount() + store.revision() - Math.max(0, store.compactRevision());
+    // The revisions that a restore or a force has skipped have no records.
+    const revisionCount = store.revision() - Math.max(0, store.compactRevision());
+    const recordCount = store.keyCount() + Math.min(revisionCount, store.storedChangeCount());
     // Deleting copies the pages in use, and compacting copies them again. Their flushes also need
     // space in advance, for records that can be as large as those that they remove.
     const advanceBytes = Math.min(3 * inUseBytes, FLUSH_FACTOR * UNFLUSHED_BYTES_MAX);

@@ -7,7 +7,7 @@ import { DiskSpace } from '../../../../src/node/disk/disk-space.ts';
 const MIB = 1024 * 1024;
 
 /** A member on a disk of 100 GiB, whose margin is therefore 64 MiB. Sizes are in MiB. */
-function start() {
+function start(revision = 1, storedChangeCount = 0) {
   const state = { free: 1_000, size: 100, inUse: 100, allocated: 0, keys: 0, isHung: false };
   const events: string[] = [];
   const note = (event: string): void => void events.push(event);
@@ -19,7 +19,8 @@ function start() {
       size: () => ({ dbSizeBytes: state.size * MIB, dbSizeInUseBytes: state.inUse * MIB }),
       durableApplied: () => 0,
       keyCount: () => state.keys,
-      revision: () => 1,
+      storedChangeCount: () => storedChangeCount,
+      revision: () => revision,
       compactRevision: () => 1,
     },
     clock: { nowMs: () => nowMs },
@@ -56,6 +57,11 @@ t.test('a store with many keys reserves the space to delete them all', async (t)
   t.ok(await isLowWith({ free: 380, keys: 1_000_000 }));
   t.notOk(await isLowWith({ allocated: 50 }), 'space that its file has allocated counts');
   t.ok(await isLowWith({ free: 60, allocated: 500 }), 'but not for the WAL');
+});
+
+t.test('revisions reserve space, unless a restore has skipped them', async (t) => {
+  t.ok(await start(1_000_000, 1_000_000).isLowWith({ free: 380 }));
+  t.notOk(await start(2e13, 100).isLowWith({ free: 380 }));
 });
 
 t.test('a compaction ends the shortage although the file does not shrink', async (t) => {
