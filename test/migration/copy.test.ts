@@ -1,5 +1,6 @@
 /** The copy of a real etcd: what it rejects, how it catches up, and when it is promoted. */
 
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import t, { type Test } from 'tap';
@@ -95,6 +96,17 @@ t.test('a copy makes no history of its own until the cutover', async (t) => {
   t.match(await migrate('--abort'), { code: 1, errorOutput: 'changed since the cutover' });
   await t.rejects(etcd.write([put('a', '2')]), /corrupt cluster/);
   await t.resolves(client.downgrade(DOWNGRADE));
+});
+
+t.test('a copy with a root password follows, and needs a login after the cutover', async (t) => {
+  const file = join(temporaryDirectory(t), 'password');
+  writeFileSync(file, 'secret');
+  const { client, etcd, run, migrate } = await startPair(t, [], [`--root-password-file=${file}`]);
+  await etcd.write([put('a', '2')]);
+  t.match(await migrate('--until-equal'), { code: 0, output: 'equal at revision 3: 1 key' });
+  t.match(await migrate('--cutover'), { code: 0 });
+  await t.rejects(client.put('a', 'anonymous'), { code: ErrorCode.UserEmpty });
+  t.match(await run('get a --user root:secret'), { code: 0, output: 'a\n2\n' });
 });
 
 t.test('the snapshot and the backup of a copy give a writable cluster', async (t) => {
