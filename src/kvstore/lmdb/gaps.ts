@@ -67,8 +67,16 @@ export class Gaps {
     const known = this.#known[table];
     if (known !== undefined && encloses(known, key)) return known;
     const transaction = this.#transaction;
+    // Without `inclusiveEnd`, lmdb-js leaves the lowest possible key, one zero byte, out.
+    const down = {
+      start: key,
+      reverse: true,
+      exclusiveStart: true,
+      inclusiveEnd: true,
+      transaction,
+    };
     const gap = {
-      below: this.#first(table, { start: key, reverse: true, exclusiveStart: true, transaction }),
+      below: this.#first(table, down),
       above: this.#first(table, { start: key, transaction }),
     };
     if (!encloses(gap, key)) throw this.#misplaced(table);
