@@ -64,10 +64,6 @@ export type CallTurn<LinkType> = {
   readonly call: Call<LinkType>;
   /** The keys that it may change. */
   spans: readonly Span<CallTurn<LinkType>>[];
-  /** The number of conflicts with earlier writes that remain. */
-  waitCount: number;
-  /** The later writes that wait for it, once per conflict. */
-  followers: CallTurn<LinkType>[] | undefined;
   /** Its timeout is the client's default, which restarts while the write waits. */
   hasDefaultTimeout: boolean;
   /** It no longer waits for an earlier write of its keys, and is not done. */

@@ -6,8 +6,8 @@
  * A node proposes the writes of a connection in the order of their arrival, but it may reject one
  * and accept the next, as under overload. Two rules follow:
  *
- * - A write waits until the earlier writes of its keys are done, so no rejection can reorder
- *   them. Writes of other keys pass it meanwhile.
+ * - A write waits until the earlier writes of its keys are done, and later writes wait behind it.
+ *   No rejection can therefore reorder the writes of one key, and no other write passes them.
  * - Active writes are pipelined on one link. When one comes back for a retry, sending pauses until
  *   none is in flight. The oldest then goes alone, because a node that is about to serve would
  *   reject it and accept the next. The others follow once it has its final response.
@@ -16,7 +16,7 @@
 import { type Command, FrameType } from '../../../include/rpc.ts';
 import type { Clock } from '../../base/clock.ts';
 import { Ring } from '../../base/ring.ts';
-import { CallState, type CallTurn, copyBuffers } from './call.ts';
+import { CallState, type CallTurn, copyBuffers, writeOf } from './call.ts';
 import type { Link, LinkCall } from './link.ts';
 import { spansOf, WrittenKeys } from './written-keys.ts';
 
@@ -34,12 +34,14 @@ export type WriteOrderOwner = {
 /** The writes of one client. */
 export class WriteOrder {
   readonly #owner: WriteOrderOwner;
-  /** The writes that have just ceased to wait. One that is done only passes its turn on. */
-  readonly #ready: Ring<Turn> = new Ring();
+  /** Oldest first. A write that is done stays until it is the oldest. */
+  readonly #waiting: Ring<Turn> = new Ring();
   /** The ends of the list of active writes. */
   #oldest: Turn | undefined = undefined;
   #newest: Turn | undefined = undefined;
-  readonly #keys: WrittenKeys<Turn> = new WrittenKeys(follow);
+  readonly #keys: WrittenKeys<Turn> = new WrittenKeys();
+  /** The active write that the oldest waiting one waits for. */
+  #blocker: Turn | undefined = undefined;
   /** When a write that others waited for last got its response. */
   #progressMs = Number.NEGATIVE_INFINITY;
   #link: Link | undefined = undefined;
@@ -54,14 +56,14 @@ export class WriteOrder {
     this.#owner = owner;
   }
 
-  /** The oldest active write. */
+  /** The oldest active write, which any held write waits for. */
   get oldest(): LinkCall | undefined {
     return this.#oldest?.call;
   }
 
   /** True if `advance` may have writes to send. */
   get isHolding(): boolean {
-    return this.#isPaused || this.#ready.count > 0;
+    return this.#isPaused || this.#waiting.count > 0;
   }
 
   /** Dispatches a new write, or holds it behind earlier ones. */
@@ -69,8 +71,6 @@ export class WriteOrder {
     const turn: Turn = {
       call,
       spans: NO_SPANS,
-      waitCount: 0,
-      followers: undefined,
       hasDefaultTimeout: false,
       isActive: false,
       older: undefined,
@@ -79,13 +79,15 @@ export class WriteOrder {
     };
     turn.spans = spansOf(write, turn);
     call.turn = turn;
-    this.#keys.add(turn.spans);
-    if (turn.waitCount > 0 || this.#isPaused) {
+    if (this.#waiting.count === 0) this.#blocker = this.#keys.blockerOf(turn.spans);
+    const waits = this.#waiting.count > 0 || this.#blocker !== undefined;
+    if (waits || this.#isPaused) {
       copyBuffers(call);
-      for (const span of turn.spans) span.key = Buffer.from(span.key);
+      turn.spans = spansOf(writeOf(call.request)!, turn);
     }
-    if (turn.waitCount > 0) this.#owner.hold(call);
-    else this.#activate(turn);
+    if (!waits) return this.#activate(turn);
+    this.#waiting.push(turn);
+    this.#owner.hold(call);
   }
 
   /** Returns the link to send a write on, given the chosen one, or undefined if it must be held. */
@@ -119,12 +121,13 @@ export class WriteOrder {
   remove(turn: Turn): void {
     this.#land(turn);
     if (turn.isActive) this.#deactivate(turn);
+    if (turn === this.#blocker || turn === this.#waiting.peek()) this.#blocker = undefined;
   }
 
   /** Removes a write that has its final response, and sends those that waited for it. */
   complete(turn: Turn): void {
     const endsPause = turn === this.#trial;
-    if (turn.followers !== undefined) this.#progressMs = this.#owner.clock.nowMs();
+    if (turn === this.#blocker) this.#progressMs = this.#owner.clock.nowMs();
     this.remove(turn);
     this.advance(endsPause);
   }
@@ -137,7 +140,7 @@ export class WriteOrder {
     while (this.#isPaused && this.#inFlightCount === 0 && this.oldest?.state === CallState.Held) {
       this.#owner.dispatch(this.oldest);
     }
-    this.#activateReady();
+    this.#activateWaiting();
     this.#isAdvancing = false;
   }
 
@@ -151,22 +154,16 @@ export class WriteOrder {
     call.startedMs = Math.max(call.startedMs, this.#progressMs);
   }
 
-  #activateReady(): void {
-    for (let turn = this.#ready.shift(); turn !== undefined; turn = this.#ready.shift()) {
-      this.extendTimeout(turn);
-      if (turn.call.state === CallState.Done) this.#release(turn);
-      else this.#activate(turn);
+  #activateWaiting(): void {
+    while (this.#blocker === undefined && this.#waiting.count > 0) {
+      const next = this.#waiting.peek()!;
+      const isDone = next.call.state === CallState.Done;
+      if (!isDone) this.#blocker = this.#keys.blockerOf(next.spans);
+      if (this.#blocker !== undefined) return;
+      this.extendTimeout(next);
+      this.#waiting.shift();
+      if (!isDone) this.#activate(next);
     }
-  }
-
-  #release(turn: Turn): void {
-    this.#keys.delete(turn.spans);
-    if (turn.followers === undefined) return;
-    for (const follower of turn.followers) {
-      follower.waitCount -= 1;
-      if (follower.waitCount === 0) this.#ready.push(follower);
-    }
-    turn.followers = undefined;
   }
 
   #activate(turn: Turn): void {
@@ -175,6 +172,7 @@ export class WriteOrder {
     if (this.#newest === undefined) this.#oldest = turn;
     else this.#newest.newer = turn;
     this.#newest = turn;
+    this.#keys.add(turn.spans);
     this.#owner.dispatch(turn.call);
   }
 
@@ -187,7 +185,7 @@ export class WriteOrder {
     turn.isActive = false;
     turn.older = undefined;
     turn.newer = undefined;
-    this.#release(turn);
+    this.#keys.delete(turn.spans);
   }
 
   #land(turn: Turn): void {
@@ -218,11 +216,4 @@ export function isOrdered(write: Command | undefined): write is Command {
   return (
     type !== FrameType.Compact && type !== FrameType.LeaseRevoke && type !== FrameType.QuotaChange
   );
-}
-
-function follow(earlier: Turn, later: Turn): void {
-  if (earlier === later) return;
-  earlier.followers ??= [];
-  earlier.followers.push(later);
-  later.waitCount += 1;
 }

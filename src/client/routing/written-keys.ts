@@ -1,6 +1,5 @@
 /**
- * Finds the unfinished writes that a new one must wait for. Only the newest write of a key is kept,
- * because it waits for the older ones itself.
+ * Finds the write in progress that changes the same keys as another one.
  *
  * Single keys are in a hash table with chains. A Map would more than double the CPU time of a put,
  * for the reason that base/bag.ts gives. Keys with the same hash count as equal, which at worst
@@ -10,7 +9,7 @@
 import { FROM_KEY, NO_RANGE_END, OpKind, type TxnRequest } from '../../../include/kvstore.ts';
 import { type Command, FrameType } from '../../../include/rpc.ts';
 
-/** Each new write is compared with all ranges. The next range beyond these counts as all keys. */
+/** Maximum number of ranges in progress, because each new write is compared with all of them. */
 const RANGES_MAX = 64;
 
 /** The size of the hash table, a power of two. */
@@ -18,8 +17,8 @@ const BUCKET_COUNT = 4_096;
 
 /** A key or a range that a write may change. */
 export type Span<Write> = {
-  key: Buffer;
-  rangeEnd: Buffer;
+  readonly key: Buffer;
+  readonly rangeEnd: Buffer;
   readonly hash: number;
   readonly write: Write;
   /** The next key of its bucket. */
@@ -45,72 +44,65 @@ export function spansOf<Write>(command: Command, write: Write): Span<Write>[] {
   }
 }
 
-/** The keys of the unfinished writes. */
+/** The keys of the writes in progress. */
 export class WrittenKeys<Write> {
-  readonly #onConflict: (earlier: Write, later: Write) => void;
   readonly #buckets: (Span<Write> | undefined)[] = [];
-  #ranges: Span<Write>[] = [];
+  readonly #ranges: Span<Write>[] = [];
 
-  /** @param onConflict called by `add`; a write that names a key twice conflicts with itself */
-  constructor(onConflict: (earlier: Write, later: Write) => void) {
-    this.#onConflict = onConflict;
+  /** Returns a write that must end before these keys can be added, or undefined if none must. */
+  blockerOf(spans: readonly Span<Write>[]): Write | undefined {
+    for (const span of spans) {
+      const blocker = isRange(span) ? this.#findIn(span) : this.#find(span);
+      if (blocker !== undefined) return blocker.write;
+    }
+    return undefined;
   }
 
-  /** Adds the keys of the newest write, and reports the writes that it must wait for. */
   add(spans: readonly Span<Write>[]): void {
-    while (this.#buckets.length < BUCKET_COUNT) this.#buckets.push(undefined);
+    const buckets = this.#buckets;
+    while (buckets.length < BUCKET_COUNT) buckets.push(undefined);
     for (const span of spans) {
-      if (isRange(span)) this.#addRange(span);
-      else this.#addKey(span);
-    }
-  }
-
-  /** Removes the keys of a write, once those that it waited for are removed. */
-  delete(spans: readonly Span<Write>[]): void {
-    for (const span of spans) {
-      if (isRange(span)) this.#ranges = this.#ranges.filter((other) => other !== span);
-      else this.#unlink(span);
-    }
-  }
-
-  #addKey(span: Span<Write>): void {
-    for (const range of this.#ranges) {
-      if (contains(range, span.key)) this.#onConflict(range.write, span.write);
-    }
-    let same = this.#buckets[bucketOf(span)];
-    while (same !== undefined && same.hash !== span.hash) same = same.next;
-    if (same !== undefined) this.#replace(same, span);
-    span.next = this.#buckets[bucketOf(span)];
-    this.#buckets[bucketOf(span)] = span;
-  }
-
-  #addRange(range: Span<Write>): void {
-    if (this.#ranges.length >= RANGES_MAX) [range.key, range.rangeEnd] = [NO_RANGE_END, FROM_KEY];
-    for (const other of this.#ranges) {
-      const overlaps = contains(range, other.key) || contains(other, range.key);
-      if (overlaps) this.#onConflict(other.write, range.write);
-    }
-    this.#ranges = [...this.#ranges.filter((other) => !covers(range, other)), range];
-    for (let span of this.#buckets) {
-      for (; span !== undefined; span = span.next) {
-        if (contains(range, span.key)) this.#replace(span, range);
+      if (isRange(span)) this.#ranges.push(span);
+      else {
+        span.next = buckets[bucketOf(span)];
+        buckets[bucketOf(span)] = span;
       }
     }
   }
 
-  #replace(earlier: Span<Write>, later: Span<Write>): void {
-    this.#onConflict(earlier.write, later.write);
-    this.#unlink(earlier);
+  /** @param spans those that were passed to `add` */
+  delete(spans: readonly Span<Write>[]): void {
+    for (const span of spans) {
+      if (isRange(span)) this.#ranges.splice(this.#ranges.indexOf(span), 1);
+      else this.#unlink(span);
+    }
   }
 
-  /** Does nothing if the key has been replaced. */
   #unlink(span: Span<Write>): void {
-    let before = this.#buckets[bucketOf(span)];
+    let before = this.#buckets[bucketOf(span)]!;
     if (before === span) this.#buckets[bucketOf(span)] = span.next;
     else {
-      while (before !== undefined && before.next !== span) before = before.next;
-      if (before !== undefined) before.next = span.next;
+      while (before.next !== span) before = before.next!;
+      before.next = span.next;
     }
+  }
+
+  #find(single: Span<Write>): Span<Write> | undefined {
+    for (const range of this.#ranges) if (contains(range, single.key)) return range;
+    let span = this.#buckets[bucketOf(single)];
+    while (span !== undefined && span.hash !== single.hash) span = span.next;
+    return span;
+  }
+
+  #findIn(range: Span<Write>): Span<Write> | undefined {
+    if (this.#ranges.length >= RANGES_MAX) return this.#ranges[0];
+    for (const other of this.#ranges) {
+      if (contains(range, other.key) || contains(other, range.key)) return other;
+    }
+    for (let span of this.#buckets) {
+      for (; span !== undefined; span = span.next) if (contains(range, span.key)) return span;
+    }
+    return undefined;
   }
 }
 
@@ -135,12 +127,6 @@ function bucketOf({ hash }: Span<unknown>): number {
 
 function isRange({ rangeEnd }: Span<unknown>): boolean {
   return rangeEnd.length > 0;
-}
-
-function covers(range: Span<unknown>, other: Span<unknown>): boolean {
-  if (!contains(range, other.key)) return false;
-  if (range.rangeEnd.equals(FROM_KEY)) return true;
-  return !other.rangeEnd.equals(FROM_KEY) && other.rangeEnd.compare(range.rangeEnd) <= 0;
 }
 
 function contains({ key: start, rangeEnd }: Span<unknown>, key: Buffer): boolean {

@@ -28,7 +28,7 @@ t.test('a native client is slowed, and its writes keep their order', async (t) =
   await client.setRateLimit({ prefix: 'other/' }, { requestsPerSecond: 20 });
   const startedMs = performance.now();
   const replies = await Promise.all([
-    ...Array.from({ length: 30 }, (_, n) => client.put(`slow/${n}`, '')),
+    ...Array.from({ length: 30 }, () => client.put('slow/a', '')),
     client.put('done', ''),
     client.put('other/a', ''),
     client.txn({ then: [{ put: 'slow/a' }, { put: 'free' }] }),

@@ -192,23 +192,25 @@ for (const [name, first, second, waits] of PAIRS) {
   t.test(`${name} ${waits ? 'waits for the earlier write' : 'is pipelined'}`, async (t) => {
     const { client, sent } = await stalled(t);
     void Promise.allSettled([first(client), second(client), put('0')(client)]);
-    t.equal((await sent()).length, waits ? 2 : 3);
+    t.equal((await sent()).length, waits ? 1 : 3);
   });
 }
 
-t.test('a burst to one key delays no other key, lease or administration', async (t) => {
-  const { client, sent } = await stalled(t);
-  void Promise.allSettled([
-    putAll(client, numbers(5), 'a'),
-    client.put('b', ''),
-    client.grantLease(5),
-    client.revokeLease(5n),
-    client.addRole('role'),
-  ]);
-  const { Put, LeaseGrant, LeaseRevoke, Auth } = FrameType;
-  const types = (await sent()).map(({ request }) => request.type);
-  t.strictSame(types, [Put, Put, LeaseGrant, LeaseRevoke, Auth]);
-});
+t.test(
+  'no other key passes a burst to one key, but a revocation or a new limit does',
+  async (t) => {
+    const { client, sent } = await stalled(t);
+    void Promise.allSettled([
+      putAll(client, numbers(5), 'a'),
+      client.put('b', ''),
+      client.revokeLease(5n),
+      client.deleteRateLimit({ prefix: 'a' }),
+    ]);
+    const { Put, LeaseRevoke, QuotaChange } = FrameType;
+    const types = (await sent()).map(({ request }) => request.type);
+    t.strictSame(types, [Put, LeaseRevoke, QuotaChange]);
+  },
+);
 
 t.test('no write is sent before the earlier ones of its keys are done', async (t) => {
   const { client, sent } = await stalled(t);
