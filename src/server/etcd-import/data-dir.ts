@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { Log } from '../../../include/log.ts';
-import type { ServerConfig } from '../../../include/server.ts';
+import { type ServerConfig, ServerError } from '../../../include/server.ts';
 import { hasFiles, makeDirectory, unusableFault } from '../../node/start/directory-files.ts';
 import type { StartObserver } from '../start-observer.ts';
 import {
@@ -11,6 +11,7 @@ import {
   completeLayout,
   databaseOf,
   dataDirAround,
+  findAsides,
   findOldNodeDir,
   isNodeDir,
   nodeDirOf,
@@ -37,6 +38,7 @@ export async function prepareDataDir(
   const hasDatabase = existsSync(databaseOf(etcdDir));
   if (isNodeDir(nodeDir)) {
     if (hasDatabase) await (await import('./import-data-dir.ts')).checkOrigin(etcdDir, nodeDir);
+    else await checkAside(etcdDir, nodeDir);
     return prepared;
   }
   if (etcdImport === undefined) return prepared;
@@ -47,12 +49,24 @@ export async function prepareDataDir(
   return prepared;
 }
 
+async function checkAside(etcdDir: string, nodeDir: string): Promise<void> {
+  const { last } = findAsides(etcdDir);
+  if (last !== undefined) await (await import('./import-data-dir.ts')).checkLeftover(last, nodeDir);
+}
+
 /** Returns the directory that the node will run in. Changes nothing. @throws ServerError */
 export function findNodeDir({ dataDir, etcdImport }: ServerConfig): string {
   const oldNodeDir = findOldNodeDir(dataDir);
   const nodeDir = oldNodeDir ?? nodeDirOf(dataDir);
   // Any server opens a directory that `kvorum etcd` or a restore with etcd's flags has made.
-  if (etcdImport === undefined) return isNodeDir(nodeDir) ? nodeDir : dataDir;
+  if (etcdImport === undefined) {
+    if (isNodeDir(nodeDir)) return nodeDir;
+    if (!existsSync(databaseOf(dataDir))) return dataDir;
+    const remedy = 'take it over with `kvorum etcd`, or choose another data directory';
+    throw new ServerError(
+      `${dataDir} holds etcd's data, which this server would ignore: ${remedy}`,
+    );
+  }
   if (oldNodeDir !== undefined) checkAnchor(dataDir, oldNodeDir);
   return nodeDir;
 }
@@ -75,7 +89,7 @@ function etcdDirOf({ dataDir, etcdImport }: ServerConfig, nodeDir: string): stri
 
 /**
  * Keeps etcd and copy jobs away from a directory in etcd's layout. Call it before the node in
- * `nodeDir` can accept a write, but after all else that may fail, so that etcd can then resume.
+ * `nodeDir` can accept a write, but late, so that etcd can resume after most failed starts.
  */
 export function claimDataDir(config: ServerConfig, nodeDir: string, log: Log): void {
   const etcdDir = etcdDirOf(config, nodeDir);

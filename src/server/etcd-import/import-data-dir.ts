@@ -198,6 +198,25 @@ export async function checkOrigin(dataDir: string, nodeDir: string): Promise<voi
   throw new ServerError(`${what}: ${choice}`);
 }
 
+/**
+ * Refuses to start if etcd has written to its database since that was moved aside. An etcd in
+ * another container goes unnoticed by the import, and keeps its file open.
+ *
+ * @param aside the directory that was `member/snap/`
+ * @throws ServerError
+ */
+export async function checkLeftover(aside: string, nodeDir: string): Promise<void> {
+  const origin = join(nodeDir, ORIGIN_NAME);
+  if (!existsSync(origin)) return;
+  // An operator may have deleted or truncated the leftover to free its space.
+  const database = await inspectDatabase(join(aside, 'db')).catch(() => undefined);
+  if (database === undefined) return;
+  if (readFileSync(origin, 'utf8') === originOf(database.transaction)) return;
+  const what = `etcd has written to ${aside} since kvorum imported it`;
+  const choice = `undo the takeover to keep etcd's data, or move ${aside} away to keep kvorum's`;
+  throw new ServerError(`${what}: ${choice}`);
+}
+
 function originOf(transaction: number): string {
   return `etcd's database as of its transaction ${transaction}\n`;
 }

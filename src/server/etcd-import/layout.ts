@@ -60,7 +60,7 @@ export function databaseOf(dataDir: string): string {
   return join(memberDirOf(dataDir), SNAP_NAME, 'db');
 }
 
-/** Returns where a takeover keeps etcd's `member/snap/`. */
+/** Returns where the first takeover keeps etcd's `member/snap/`. */
 export function snapAsideOf(dataDir: string): string {
   return join(memberDirOf(dataDir), SNAP_ASIDE_NAME);
 }
@@ -110,12 +110,22 @@ export function shutOutEtcd(dataDir: string): string | undefined {
   makeDirectory(memberDir);
   let aside: string | undefined;
   if (found !== undefined) {
-    aside = snapAsideOf(dataDir);
-    for (let count = 2; existsSync(aside); count += 1) aside = `${snapAsideOf(dataDir)}-${count}`;
+    aside = findAsides(dataDir).next;
     renameSync(snap, aside);
   }
   writeFileAtomically(memberDir, SNAP_NAME, SNAP_TEXT);
   return aside;
+}
+
+/** Returns where the latest takeover has moved `member/snap/`, and where the next one would. */
+export function findAsides(dataDir: string): { last: string | undefined; next: string } {
+  let last: string | undefined;
+  let next = snapAsideOf(dataDir);
+  for (let count = 2; existsSync(next); count += 1) {
+    last = next;
+    next = `${snapAsideOf(dataDir)}-${count}`;
+  }
+  return { last, next };
 }
 
 /** Returns true if etcd or kvorum has stored a member here. */

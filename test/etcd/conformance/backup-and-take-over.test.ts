@@ -170,6 +170,9 @@ async function takeOver(t: Test, { etcd, directory, data, answers }: History): P
   await etcd.child.stop('SIGKILL');
   const copy = `${data}.copy`;
   await cp(data, copy, { recursive: true });
+  const serve = ['serve', '--listen', '127.0.0.1:1', '--data-dir', data];
+  const ignored = await runCommand(serve, { cwd: directory });
+  t.match(ignored, { code: 1, errorOutput: /holds etcd's data, .*`kvorum etcd`/ });
 
   // After a kill, nearly all of the data is in etcd's WAL.
   const first = await start(data);
@@ -192,6 +195,14 @@ async function takeOver(t: Test, { etcd, directory, data, answers }: History): P
   await back.child.stop('SIGTERM');
   const refused = await runCommand(flagsFor(copy));
   t.match(refused, { code: 1, errorOutput: /etcd has run in .* since kvorum imported it/ });
+
+  // An etcd in another container keeps writing to its open file after that was moved aside.
+  await rename(snap, `${snap}.etcd`);
+  const moved = await runCommand(flagsFor(copy));
+  t.match(moved, {
+    code: 1,
+    errorOutput: /etcd has written to .*snap\.etcd since kvorum imported/,
+  });
 }
 
 t.test('an etcd cluster moves to kvorum', needs('etcd', 'etcdctl'), async (t) => {
