@@ -14,7 +14,9 @@ import { type Case, createStage, type Result } from '../support/upgrade/comparis
 import { needsHistory, ROOT, unpackRelease } from '../support/upgrade/releases.ts';
 
 /** The cases whose result has changed on purpose, and why the old one was wrong. */
-const CORRECTED: readonly (readonly [cases: RegExp, reason: string])[] = [];
+const CORRECTED: readonly (readonly [cases: RegExp, reason: string])[] = [
+  [/^root: createNode\(\)$/, 'a clean stop leaves a file, so that a crash can be told from it'],
+];
 
 /** What has no case that succeeds, so that only its errors are compared. */
 const ONLY_ERRORS = [

@@ -12,6 +12,9 @@ import type { Surface } from '../../support/released/surface.ts';
 /** No command has this flag, so a line that ends with it is parsed but never run. */
 const LAST_FLAG = '--no-such-flag';
 
+/** The codes of warnings that have become errors. The changelog names them. */
+const REMOVED = ['KVORUM_UNKNOWN_OPTION', 'KVORUM_UPDATE_GUESSES'];
+
 function recorded(release: ReleaseName): Surface {
   return JSON.parse(readFileSync(recordPath(release, 'surface.json'), 'utf8'));
 }
@@ -35,7 +38,8 @@ t.test('no command, flag, variable, route, metric or export has disappeared', as
       const isGlobal = (name: string) => kind === 'flags' && present.has(name.split(' ').at(-1)!);
       const missing = names.filter((name) => !present.has(name) && !isGlobal(name));
       t.ok(names.length > 0, `${kind} of ${release} are on record`);
-      t.strictSame(missing, [], `${kind} of ${release}`);
+      const removed = REMOVED.filter((name) => names.includes(name));
+      t.strictSame(missing, removed, `${kind} of ${release}`);
     }
   }
 });

@@ -2,7 +2,7 @@
 
 import { readSource } from './surface.ts';
 
-const LITERAL = /'((?:[^'\\\n]|\\.)+)'|"([^"\n]+)"/g;
+const LITERAL = /'((?:[^'\\\n]|\\.)*)'|"([^"\n]+)"/g;
 
 /** The first argument of a call of a log: a name, or a choice between two. */
 const EVENT_ARGUMENT =

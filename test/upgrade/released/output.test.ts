@@ -13,6 +13,13 @@ const EXTENDED_EVENTS: Readonly<Record<string, string>> = {
   'WRITES ARE NOT SYNCED: a power failure loses them': ' (--unsafe-no-fsync)',
 };
 
+/** Warnings of a hazard that a default now avoids. The changelog names them. */
+const REMOVED_EVENTS = [
+  'backup target not checked',
+  'new cluster forced, revisions may be reused',
+  'revision not bumped again',
+];
+
 /** Output in which two releases disagree. Today's follows the record of the other one. */
 const SUPERSEDED = [
   '0.1 status',
@@ -31,7 +38,8 @@ t.test('no log event has been renamed or removed', async (t) => {
     const events = recorded<string[]>(release, 'events.json');
     t.ok(events.includes('leader elected'), `the events of ${release} are on record`);
     const missing = events.filter((event) => !today.has(event + (EXTENDED_EVENTS[event] ?? '')));
-    t.strictSame(missing, [], `events of ${release}`);
+    const removed = REMOVED_EVENTS.filter((event) => events.includes(event));
+    t.strictSame(missing, removed, `events of ${release}`);
   }
 });
 

@@ -31,8 +31,11 @@ export type V2Watching = {
 /** Milliseconds that a server may take to answer. */
 const ANSWER_MS = 30_000;
 
-/** Date and transport headers, which are not compared. */
-const PASSING = ['date', 'connection', 'keep-alive', 'content-length'];
+/** Headers that are not compared: those of the transport, and etcd's invitation to every origin. */
+const PASSING = [
+  ...['date', 'connection', 'keep-alive', 'content-length'],
+  ...['headers', 'methods', 'origin'].map((name) => `access-control-allow-${name}`),
+];
 
 /** Headers that differ between any two clusters. */
 const OWN = ['x-etcd-cluster-id', 'x-raft-index', 'x-raft-term'];
