@@ -118,7 +118,11 @@ function checkServeVariables(
   }
 }
 
-/** Reads the config file. As in etcd, flags and variables are then ignored. */
+/**
+ * Reads the config file. As in etcd, flags and variables are then ignored.
+ *
+ * @throws CommandError if one of them asks for a protection that the file does not mention
+ */
 async function readFileInstead(
   path: string,
   flags: GivenFlags,
@@ -129,13 +133,21 @@ async function readFileInstead(
   if (flags.has('check-config')) given.set('check-config', optionOf(flags, 'check-config'));
   // Only the command line requires this flag along with --listen-client-urls.
   given.set('advertise-client-urls', optionOf(given, 'advertise-client-urls'));
-  const variables = Object.keys(environment).filter(
-    (variable) => variable.startsWith(PREFIX) && environment[variable],
-  );
-  const ignored = [...new Set([...flags.keys(), ...variables.map(flagNameOf)])]
-    .filter((name) => ETCD_FLAGS.has(name) && isSecuritySetting(name))
-    .map((name) => `--${name} is ignored: with --config-file, only the settings in ${path} apply`);
-  return { given, warnings: [...file.warnings, ...ignored] };
+  const variables = Object.entries(environment)
+    .filter(([variable]) => variable.startsWith(PREFIX))
+    .map(([variable, value = '']) => [flagNameOf(variable), value] as const);
+  const warnings = [...file.warnings];
+  for (const [name, value] of new Map([...variables, ...flags])) {
+    const flag = ETCD_FLAGS.get(name);
+    if (flag === undefined || value === '' || !isSecuritySetting(name)) continue;
+    const what = `--${name} is ignored: with --config-file, only the settings in ${path} apply`;
+    const isDropped = !given.has(name) && !isSame(flag.kind, value, flag.initial);
+    if (isDropped && requestsProtection(name, value)) {
+      throw startupError(`${what}; move it into that file, or remove the flag and its variable`);
+    }
+    warnings.push(what);
+  }
+  return { given, warnings };
 }
 
 function flagNameOf(variable: string): string {

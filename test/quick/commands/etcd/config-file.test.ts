@@ -167,6 +167,15 @@ t.test('Kubernetes service variables only cause a warning', async (t) => {
 });
 
 t.test('a security flag that the file overrides is reported', async (t) => {
-  const { warnings } = await read('name: a', '--client-cert-auth');
+  const file = 'client-transport-security: {client-cert-auth: false}';
+  const { warnings } = await read(file, '--client-cert-auth');
   t.match(warnings, [/^--client-cert-auth is ignored: with --config-file/]);
+});
+
+t.test('a protection that only a flag beside the file asks for stops the start', async (t) => {
+  const message = /^--client-cert-auth is ignored: .*; move it into that file/;
+  await t.rejects(read('name: a', '--client-cert-auth'), { message });
+  for (const flag of ['--client-cert-auth=false', '--auth-token=simple']) {
+    await t.resolves(read('name: a', flag), flag);
+  }
 });
