@@ -15,7 +15,7 @@ import { needsHistory, ROOT, unpackRelease } from '../support/upgrade/releases.t
 
 /** The cases whose result has changed on purpose, and why the old one was wrong. */
 const CORRECTED: readonly (readonly [cases: RegExp, reason: string])[] = [
-  [/^root: createNode\(\)$/, 'a clean stop leaves a file, so that a crash can be told from it'],
+  [/^root: createNode\(\)$/, 'a clean stop leaves a file, which distinguishes it from a crash'],
 ];
 
 /** What has no case that succeeds, so that only its errors are compared. */

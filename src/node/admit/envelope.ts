@@ -41,7 +41,7 @@ export function serveEnvelope(
   const named = claimed === CLUSTER || 'token' in claimed ? undefined : claimed;
   const user = responder.isGateway ? (named?.user ?? '') : responder.user;
   responder.accounting.setCaller(id, user, connectionId);
-  // The server's own requests must be told from a client's until the member knows its users.
+  // Until the member knows its users, it must distinguish the server's own requests from clients'.
   const isOwn = claimed === CLUSTER && responder.isGateway && !client.standing.knowsUsers;
   if (!isEnabled && !isOwn) {
     // A follower keeps the claim, because the leader may have enabled authentication already.
