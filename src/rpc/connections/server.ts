@@ -355,9 +355,12 @@ export class Server {
 
   /** Checks a HELLO, and takes a slot for its connection. @throws KvorumError */
   #admit(connection: Connection, hello: Hello): void {
-    const { clusterId, nodeId, clusterVersion } = this.#options;
-    const wasRemoved = this.#comparesHistories(hello) ? () => false : this.#options.wasRemoved;
-    checkIncomingHello(hello, clusterId, nodeId, wasRemoved, clusterVersion?.());
+    const { clusterId, nodeId, wasRemoved, clusterVersion } = this.#options;
+    // A removed peer is refused only after the introductions, even if its release is too old.
+    // Nothing else shows it that it was removed, or that this member was forced from its cluster.
+    if (this.#comparesHistories(hello) && wasRemoved(hello.nodeId))
+      checkIncomingHello(hello, clusterId, nodeId, () => false);
+    else checkIncomingHello(hello, clusterId, nodeId, wasRemoved, clusterVersion?.());
     this.#checkRole(connection, hello);
     if (makesRequests(hello)) {
       const isClient = hello.role === ConnectionRole.Client;
