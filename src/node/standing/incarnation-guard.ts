@@ -231,12 +231,18 @@ export class IncarnationGuard {
    * node may not be `peer`, so its directory is not remembered, nor a reported removal accepted.
    * The position of a removed id is ignored, so that a removed member cannot stop this one.
    */
-  compareHistories(peer: NodeId, sent: Introduction, isDialled: boolean, address: string): void {
+  compareHistories(
+    peer: NodeId,
+    sent: Introduction,
+    isDialled: boolean,
+    address: string,
+    isListedUnderOtherId = false,
+  ): void {
     const { raft, onChanged } = this.#options;
     // `true`: with the ids in doubt, dialling in does not show that the node lists this member.
     const theirs = withEvidence(sent, true);
     const own = this.introduce(peer);
-    const contact = { peer, isDialled, address, isIdConfirmed: false };
+    const contact = { peer, isDialled, address, isIdConfirmed: false, isListedUnderOtherId };
     if (isDialled && isUnusedRestore(own, theirs)) this.#unusedRestores.add(peer);
     else if (isDialled) this.#unusedRestores.delete(peer);
     if (areForeign(own, theirs) || isMistakenRestore(this.#host, own, theirs))

@@ -39,6 +39,8 @@ type Contact = {
   readonly address: string;
   /** Whether both sides accepted the node ids in the handshake. */
   readonly isIdConfirmed: boolean;
+  /** The node has dialled this member under an id that it does not have. */
+  readonly isListedUnderOtherId?: boolean;
 };
 
 /** Acts on a peer of another history. The caller refuses the connection. */
@@ -46,7 +48,7 @@ export function meetForeignNode(
   host: MeetingHost,
   own: FullIntroduction,
   theirs: FullIntroduction,
-  { peer, isDialled, address, isIdConfirmed }: Contact,
+  { peer, isDialled, address, isIdConfirmed, isListedUnderOtherId = false }: Contact,
 ): void {
   const { raft, foreignNodes } = host;
   const { configuration } = raft;
@@ -65,6 +67,7 @@ export function meetForeignNode(
   const meeting = {
     isAcrossRestore,
     isProvisional,
+    isListedUnderOtherId,
     isRestored: host.standing.bornId !== 0n,
     isAutoRestored: host.isAutoRestored === true,
     // A member without a recorded directory has never run, so a forced node at its address is a
@@ -87,7 +90,7 @@ export function meetForeignNode(
     assert(verdict !== Verdict.Superseded || isReplaced, 'only a successor supersedes', peer);
     const isMajority = meeting.hasSeveralVoters && !meeting.isOutnumbered;
     assert(
-      !isMajority || isReplaced || meeting.isInPeersCluster,
+      !isMajority || isReplaced || meeting.isInPeersCluster || isListedUnderOtherId,
       'a majority of several voters stops only for its successor, or for a cluster that lists it',
       peer,
     );

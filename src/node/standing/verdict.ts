@@ -43,6 +43,8 @@ export type Meeting = {
    * for it.
    */
   readonly isInPeersCluster: boolean;
+  /** The peer has dialled this member under an id that it does not have. */
+  readonly isListedUnderOtherId: boolean;
   readonly hasSeveralVoters: boolean;
   /** Other histories answer at so many voters' addresses that the rest are no majority. */
   readonly isOutnumbered: boolean;
@@ -110,13 +112,16 @@ export function judgeRival(own: Side, peer: Side, meeting: Meeting): Verdict {
   // Neither descends from the other. If the peer lists this member but is unknown here, the cluster
   // had grown, and this history was bootstrapped again from the initial member list.
   const isRefounded = ours.relation === Relation.Unknown && !theirs.isStopped;
+  const isPeerWorking = theirs.hasMajority && !theirs.isBlank;
   if (ours.isBlank) {
+    // A member keeps its id when it rejoins. Under the wrong one, only its own cluster could admit
+    // it, and it would serve that cluster's empty store again.
+    if (isPeerWorking && meeting.isListedUnderOtherId) return Verdict.Rival;
     // A blank history loses nothing, so it gives way to any peer with writes. If both are blank,
     // only one may set its data aside: the one that began again, or the one without a majority.
     const isOutvoted = theirs.hasMajority && !ours.hasMajority;
     return !theirs.isBlank || isRefounded || isOutvoted ? Verdict.Rejoin : Verdict.Continue;
   }
-  const isPeerWorking = theirs.hasMajority && !theirs.isBlank;
   // Several voters stop only if they can no longer form a majority. Otherwise one forgotten machine
   // that serves alone could stop a healthy cluster.
   // A sole voter cannot be outnumbered. It stops for any working majority with writes, and for a

@@ -127,11 +127,16 @@ export type Introducer = {
     isDialled: boolean,
     address: string,
   ) => void;
-  /** Receives the introduction of a node that may not be this peer, and is refused in any case. */
+  /**
+   * Receives the introduction of a node that may not be this peer, and is refused in any case.
+   *
+   * @param isListedUnderOtherId the node has dialled this member under an id that it does not have
+   */
   readonly compareHistories: (
     peerId: NodeId,
     introduction: Introduction,
     isDialled: boolean,
     address: string,
+    isListedUnderOtherId?: boolean,
   ) => void;
 };

@@ -50,7 +50,8 @@ export function compareAndRefuse(
   connection.onFrame = (_connection, type, _id, buffer, start, end) => {
     if (type === FrameType.Introduce) {
       const theirs = decodeIntroduction(buffer, start, end);
-      introducer.compareHistories(hello.nodeId, theirs, false, addressOf(connection));
+      const isOtherId = error.code === ErrorCode.NodeMismatch;
+      introducer.compareHistories(hello.nodeId, theirs, false, addressOf(connection), isOtherId);
     }
     connection.reject(error);
   };

@@ -65,6 +65,14 @@ const meetings = {
     [{}, outnumbered, Continue],
     [{ ...serving, ...blank }, several, Rejoin],
   ],
+  'a working majority lists a member of a cluster without writes under another id': [
+    [serving, several, Continue],
+    [{ ...serving, ...blank }, { ...several, isListedUnderOtherId: true }, Rival],
+  ],
+  'a survivor lists a member of a cluster without writes under another id': [
+    [{}, several, Continue],
+    [{ ...serving, ...blank }, { ...several, isListedUnderOtherId: true }, Rejoin],
+  ],
   'a member without writes meets a new cluster': [
     [blank, several, Rejoin],
     [{ ...serving, ...blank }, several, Continue],
