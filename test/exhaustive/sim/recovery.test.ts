@@ -48,9 +48,13 @@ const REGRESSIONS = new Map([
 
 /** The same for seeds that need their variant. */
 const VARIANT_REGRESSIONS = new Map([
+  [461, 'removed members were rolled back, and have elected a leader'],
+  [571, 'a stopped automatic restore has never had a leader'],
   [1132, 'followers still name a leader that has lost its majority'],
+  [1202, 'members of a cluster without writes have other ids in the first cluster'],
   [1231, 'a follower with another log keeps a leader in office that cannot commit'],
   [1383, 'a member with another log has lost its leader'],
+  [1741, 'a member runs an older release than its successor admits'],
   [3090, 'only a conflict marker shows that a timeline is the successor'],
 ]);
 
@@ -83,7 +87,7 @@ t.test('a member stops when rollbacks have split its cluster', async (t) => {
   }
 });
 
-t.test('the advice holds in the seeds that once broke it', async (t) => {
+t.test('the rules and the advice hold in the seeds that once broke them', async (t) => {
   for (const [seed, situation] of REGRESSIONS)
     await t.resolves(runRecovery(seed, { variant: {} }), situation);
   for (const [seed, situation] of VARIANT_REGRESSIONS)

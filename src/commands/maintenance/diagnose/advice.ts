@@ -108,14 +108,21 @@ export function diagnose(given: Facts): Diagnosis {
 
 /**
  * An automatic restore that awaits its members is nobody's choice. If another source has all that
- * it has restored, its members count as empty, so that it cannot outrank a survivor.
+ * it has restored, its members count as empty, so that it cannot outrank a survivor. A stopped one
+ * that has never had a leader may be started again, so it counts as empty only beside later data.
  */
 function withoutWaitingRestores(sources: readonly Source[]): readonly Source[] {
-  const isRedundant = ({ running, ancestors, lastIndex }: Source): boolean =>
-    running?.wait?.kind === 'members' &&
-    sources.some(
-      (each) => each.history === ancestors.at(-1)?.history && each.lastIndex >= lastIndex,
-    );
+  const hasLed = ({ clusterId }: Source): boolean =>
+    sources.some((each) => each.clusterId === clusterId && each.history !== '');
+  const isRedundant = (source: Source): boolean => {
+    const { running, isAutoRestored, ancestors, lastIndex } = source;
+    const origin = ancestors.at(-1);
+    const reaches = (index: number): boolean =>
+      sources.some((each) => each.history === origin?.history && each.lastIndex >= index);
+    if (running?.wait?.kind === 'members') return reaches(lastIndex);
+    const isIdle = isAutoRestored === true && lastIndex === origin?.index && !hasLed(source);
+    return isIdle && reaches(lastIndex + 1);
+  };
   const blank = { lastIndex: 0, commitIndex: 0, hasData: false, ancestors: [] };
   return sources.map((source) => (isRedundant(source) ? { ...source, ...blank } : source));
 }

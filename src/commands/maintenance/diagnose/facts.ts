@@ -87,6 +87,8 @@ export type Source = {
   readonly isEncrypted: boolean;
   /** Set for a snapshot that etcd wrote, whose restore keeps the revisions by default. */
   readonly isFromEtcd?: boolean;
+  /** Set for a directory that `--backup-auto-restore` has filled. */
+  readonly isAutoRestored?: boolean;
 };
 
 /** A source that could not be read. */

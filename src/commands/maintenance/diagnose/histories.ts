@@ -6,6 +6,7 @@
  */
 
 import { type Configuration, ConflictKind } from '../../../../include/node.ts';
+import { wasRemoved } from '../../../node/peers/roster.ts';
 import {
   compareDescent,
   Descent,
@@ -160,6 +161,7 @@ function isContradicted({ conflict }: Source): boolean {
 function contradicts(a: Source, b: Source): boolean {
   if (hasOtherLog(a)) return true;
   if (isContradicted(a)) return !isContradicted(b);
+  if (leadsAfterRemoval(a, b)) return true;
   // Running members of older releases name no history, but those of two follow different leaders.
   const areUnnamed = a.history === '' && b.history === '' && isServing(a) && isServing(b);
   if (areUnnamed && a.running?.leader !== b.running?.leader) return true;
@@ -168,6 +170,13 @@ function contradicts(a: Source, b: Source): boolean {
   if (voters.join() !== String(a.nodeId) || outgoing.length > 0 || a.walFault !== '') return false;
   if (a.nodeId === b.nodeId && b.configuration?.voters.length === 1) return false;
   return hasGrown(a.configuration!, b.configuration) || (!a.isInUse && b.commitIndex > a.lastIndex);
+}
+
+/** Returns whether `a` still leads, although `b` shows that a later term has removed it. */
+function leadsAfterRemoval(a: Source, b: Source): boolean {
+  if (!isServing(a) || a.running?.leader !== a.nodeId || b.configuration === undefined)
+    return false;
+  return wasRemoved(b.configuration, a.nodeId!) && (b.lastTerm ?? 0) > (a.lastTerm ?? Infinity);
 }
 
 /** Returns whether `other` has a member or a voter that a sole voter has never had. */

@@ -12,7 +12,7 @@ import {
   readIdentity,
 } from '../../../node/start/identity-file.ts';
 import { readIncarnationFile } from '../../../node/start/incarnation-file.ts';
-import { TIMELINE_NAME } from '../../../node/start/restore.ts';
+import { isAutoRestored, TIMELINE_NAME } from '../../../node/start/restore.ts';
 import { openRunningFile } from '../../../node/start/running-file.ts';
 import { readAncestorsFile, readConflictFile } from '../../../node/start/standing-files.ts';
 import { inspectOwner } from '../../../node/wal/inspect.ts';
@@ -45,6 +45,7 @@ type SmallFiles = {
   readonly ancestors: readonly Ancestor[];
   /** The timeline that it was restored from, or empty. */
   readonly timeline: string;
+  readonly isAutoRestored: boolean;
 };
 
 const ASIDE_PREFIX = 'set-aside-';
@@ -141,6 +142,7 @@ async function readNodeDir(nodeDir: string, blank: Source): Promise<Source> {
     conflict: readConflictFile(nodeDir),
     ancestors: readAncestorsFile(nodeDir),
     timeline: existsSync(timelineFile) ? readFileSync(timelineFile, 'utf8') : '',
+    isAutoRestored: isAutoRestored(nodeDir),
   };
   return { ...blank, ...state, ...describeFiles(files), isInUse };
 }
@@ -163,6 +165,7 @@ export function describeFiles(files: SmallFiles): Partial<Source> {
     ancestors: ancestorsOf(files),
     claim: own && { incarnation: own.incarnation, isRejoining: own.isRejoining },
     conflict: conflict && { ...conflict, history: historyText(conflict.history) },
+    ...(files.isAutoRestored && { isAutoRestored: true }),
   };
 }
 

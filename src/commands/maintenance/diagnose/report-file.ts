@@ -110,6 +110,7 @@ const SOURCE: { readonly [Field in keyof Source]-?: Check } = {
   isForked: optional(flag),
   isEncrypted: flag,
   isFromEtcd: optional(flag),
+  isAutoRestored: optional(flag),
 };
 
 /** Returns the report as one line of JSON. */

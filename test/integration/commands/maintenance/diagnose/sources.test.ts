@@ -6,6 +6,7 @@ import { dirname, join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import t, { type Test } from 'tap';
 import type { JsonReport } from '../../../../../src/commands/maintenance/diagnose/report-file.ts';
+import { AUTOMATIC_ORIGIN, ORIGIN_NAME } from '../../../../../src/node/start/restore.ts';
 import { openRunningFile } from '../../../../../src/node/start/running-file.ts';
 import { runCommand } from '../../../../support/commands/fake-terminal.ts';
 import { startOneNode } from '../../../../support/commands/one-node.ts';
@@ -188,4 +189,11 @@ t.test('a directory in use is read without disturbing its member', async (t) => 
   t.match(report.options[0]!.steps[0]!.commands[0], `--endpoints ${endpoint}`);
   t.match(JSON.parse((await run(['diagnose', '-w', 'json', dataDir])).out).sources, { length: 1 });
   t.equal((await client.put('k', 'w')).revision, revision + 1);
+});
+
+t.test('a directory shows that it was restored automatically', async (t) => {
+  const home = unpack(t, '0.9');
+  t.equal((await diagnose(t, home, 'restored')).sources[0]?.isAutoRestored, undefined);
+  fs.writeFileSync(join(home, 'restored', ORIGIN_NAME), AUTOMATIC_ORIGIN);
+  t.equal((await diagnose(t, home, 'restored')).sources[0]?.isAutoRestored, true);
 });

@@ -116,6 +116,17 @@ t.test('members of 0.3 that follow different leaders are two histories', async (
   t.equal(advise(...sources).verdict, 'conflict');
 });
 
+t.test(
+  'removed members that were rolled back do not lead the cluster that removed them',
+  async (t) => {
+    const later = { configuration: configurationOf([3, 4, 5], 6), lastTerm: 4 };
+    const survivor = member(4, 65, undefined, later);
+    const { verdict, options } = advise(member(0, 38, 0), member(2, 38, 0), survivor);
+    t.equal(verdict, 'conflict');
+    t.match(options.at(-1), { action: 'force', title: /member 4$/, loses: /host-0:7001, host-2/ });
+  },
+);
+
 t.test('an intact majority that runs without a leader is not forced either', async (t) => {
   t.strictSame(actionsOf(advise(member(0, 9), member(1, 9), member(2, 9))), ['inspect']);
 });

@@ -65,3 +65,26 @@ t.test('a restore that is ahead of the survivor keeps its rank', async (t) => {
   const sources = [...restored, { ...survivor, lastIndex: 5, commitIndex: 5 }];
   t.match(diagnose({ caller, sources, unreadable: [] }).histories[0], { id: '', name: 'A' });
 });
+
+t.test('a stopped restore that has never led gives way only to later data', async (t) => {
+  const stopped: Source = {
+    ...restored[0]!,
+    kind: 'directory',
+    isInUse: false,
+    running: undefined,
+    isAutoRestored: true,
+  };
+  const countHistories = (...sources: Source[]): number =>
+    diagnose({ caller, sources, unreadable: [] }).histories.length;
+  const { advice } = diagnose({ caller, sources: [stopped, survivor], unreadable: [] });
+  t.match(
+    advice.options.filter(({ action }) => action !== 'inspect'),
+    [{ action: 'force', title: /from member 2/ }],
+  );
+  t.equal(countHistories(stopped, survivor), 1);
+  t.equal(countHistories(stopped, { ...survivor, lastIndex: 10, commitIndex: 10 }), 2);
+  t.equal(countHistories({ ...stopped, isAutoRestored: false }, survivor), 2, 'a manual restore');
+  const led = { ...stopped, nodeId: 1, history: '00000000000b', lastIndex: 12 };
+  const { histories } = diagnose({ caller, sources: [stopped, led, survivor], unreadable: [] });
+  t.equal(histories[0]?.sources.length, 2, 'another of its members has had a leader');
+});

@@ -136,6 +136,7 @@ async function readVolume(machine: Machine, volume: Volume, asideName: string): 
   const files = {
     identity,
     timeline,
+    isAutoRestored: volume.isAutoRestored,
     own: incarnation(),
     conflict: conflict(),
     ancestors: ancestors(),
