@@ -217,12 +217,11 @@ t.test('a wrong or missing key is named', async (t) => {
   t.notOk(fs.existsSync(join(home, 'never')));
 });
 
-t.test('a new cluster restores itself, and a late member joins it instead', async (t) => {
+t.test('a new cluster restores itself, and a member that is wiped later joins it', async (t) => {
   const before = await stateOf(cluster.client(undefined, 60_000));
   for (const id of [0, 1, 2]) await cluster.kill(id);
   for (const id of [0, 1, 2]) fs.rmSync(join(home, `node-${id}`), { recursive: true });
-  await start(0);
-  await start(1);
+  for (const id of [0, 1, 2]) await start(id);
   const client = cluster.client([0, 1], 60_000);
   t.strictSame(await stateOf(client, before.revision), before);
   const { revision, pairs } = await stateOf(client);
@@ -230,6 +229,8 @@ t.test('a new cluster restores itself, and a late member joins it instead', asyn
   t.ok(revision > before.revision + 1_000_000_000, 'it skips ahead');
   await client.put('after', 'restore');
   await wait();
+  await cluster.kill(2);
+  fs.rmSync(join(home, 'node-2'), { recursive: true });
   const late = await start(2);
   await late.untilTold(/Not restoring the backup/);
   const read = () => lateClient.get('after', { serializable: true }).catch(() => undefined);
