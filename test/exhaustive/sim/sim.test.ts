@@ -19,7 +19,7 @@ const execFile = promisify(execFileWithCallback);
 const SEEDS = 40;
 
 /** Covers an event that few of the other seeds reach: a detected rollback. */
-const RARE_SEEDS = [97];
+const RARE_SEEDS = [85];
 
 /** Events, other than the faults themselves, that must occur in at least one of the seeds. */
 const EXPECTED_EVENTS = [
