@@ -20,6 +20,7 @@ import {
 import { jitteredBackoffMs, RETRY } from '../../base/backoff.ts';
 import { Bag } from '../../base/bag.ts';
 import type { Clock, Timer } from '../../base/clock.ts';
+import { isOrdered } from '../../rpc/codecs/request-columns.ts';
 import { CONNECTION_TICK_MS } from '../../rpc/connections/limits.ts';
 import {
   CallKind,
@@ -41,7 +42,7 @@ import type { Link, LinkCall } from './link.ts';
 import { probe } from './probe.ts';
 import type { RouterOptions } from './router-options.ts';
 import { Sessions } from './sessions.ts';
-import { isOrdered, WriteOrder } from './write-order.ts';
+import { WriteOrder } from './write-order.ts';
 
 /** The calls of one client. */
 export class Dispatcher {

@@ -13,7 +13,7 @@
  *   reject it and accept the next. The others follow once it has its final response.
  */
 
-import { type Command, FrameType } from '../../../include/rpc.ts';
+import type { Command } from '../../../include/rpc.ts';
 import type { Clock } from '../../base/clock.ts';
 import { Ring } from '../../base/ring.ts';
 import { CallState, type CallTurn, copyBuffers, writeOf } from './call.ts';
@@ -206,14 +206,4 @@ export class WriteOrder {
       if (this.#isPaused) return;
     }
   }
-}
-
-/** Returns true if a write keeps its order. */
-export function isOrdered(write: Command | undefined): write is Command {
-  if (write === undefined) return false;
-  // A compaction may take minutes. The other two must get through while writes are rejected.
-  const { type } = write;
-  return (
-    type !== FrameType.Compact && type !== FrameType.LeaseRevoke && type !== FrameType.QuotaChange
-  );
 }

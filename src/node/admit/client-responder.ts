@@ -18,6 +18,7 @@ import {
   type ForwardedPrincipal,
   FrameType,
   KvorumError,
+  type OnceCommand,
   type Redirect,
   type Reply,
   supports,
@@ -27,6 +28,7 @@ import { withoutPlacement } from '../../base/placement.ts';
 import { isWriteType } from '../../rpc/codecs/command.ts';
 import { writeCommitted, writeError, writeRedirect } from '../../rpc/codecs/connection.ts';
 import { writeReply } from '../../rpc/codecs/reply.ts';
+import { isOrdered } from '../../rpc/codecs/request-columns.ts';
 import type { Connection } from '../../rpc/connections/connection.ts';
 import { isLargeReply, LargeReply } from '../../rpc/connections/large-reply.ts';
 import type { FrameWriter } from '../../rpc/frames/writer.ts';
@@ -43,6 +45,7 @@ import { ClientAccounting } from './client-accounting.ts';
 import type { Forwarder } from './forwarder.ts';
 import type { Joiner } from './joiner.ts';
 import type { Forwarded } from './leader-connection.ts';
+import { WriteChain } from './write-chain.ts';
 
 /** The code for a client that lacks the feature, and would disconnect on an unknown code. */
 type OlderCode = { readonly feature: Feature; readonly code: ErrorCode };
@@ -96,6 +99,7 @@ export class ClientResponder implements Responder {
   /** The member at the other end; NO_NODE for a client. */
   readonly #peerId: NodeId;
   #commitSent: LogIndex = 0;
+  readonly #chain = new WriteChain();
 
   constructor(
     member: MemberLoop,
@@ -189,6 +193,13 @@ export class ClientResponder implements Responder {
     return { ...this.onBehalfOf(principal, from), redirect };
   }
 
+  /** Records a session's write. Returns false if it could pass an earlier one (write-chain.ts). */
+  admitInOrder({ sessionHeader, command }: OnceCommand): boolean {
+    // The connection of a gateway or a member carries the writes of unrelated clients.
+    if (this.isGateway || this.#peerId !== NO_NODE || !isOrdered(command)) return true;
+    return this.#chain.admit(sessionHeader, this.#member.raft.term);
+  }
+
   /** Clears the cancellation mark of a request id. */
   begin(id: number): void {
     if (this.#cancelled.size > 0) this.#cancelled.delete(id);
@@ -269,6 +280,7 @@ export class ClientResponder implements Responder {
     this.begin(id);
     this.accounting.chargeResponse(id, 0);
     if (code === ErrorCode.TooManyRequests) this.#member.metrics.rejectedRequests += 1;
+    if (code === ErrorCode.NoLeader || code === ErrorCode.LeaderChanged) this.#chain.break();
     const text = detail ?? describeRejection(code, this.#parts.standing.conflict);
     const older = OLDER_CODES.get(code);
     const isUnknown = older && !supports(this.connection.hello?.version ?? 0, older.feature);

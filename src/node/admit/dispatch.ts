@@ -123,6 +123,10 @@ function routeWrite(
   responder: Responder,
 ): void {
   const { member } = client;
+  // This responder does not forward, so the client gets a redirect or NoLeader, and retries.
+  if (command.type === FrameType.Once && !client.responder.admitInOrder(command)) {
+    return member.redirect(responder, id);
+  }
   // The write would be applied before the entry that enables authentication. Its client retries.
   if (client.standing.awaitsRoot && responder.principal !== CLUSTER) {
     return responder.reject(id, ErrorCode.NoLeader, AWAITS_ROOT_DETAIL);

@@ -9,6 +9,7 @@ import {
   type TxnOp,
   type TxnRequest,
 } from '../../../include/kvstore.ts';
+import { type Command, FrameType } from '../../../include/rpc.ts';
 import { isHealthCheck } from '../../base/health-probe.ts';
 
 /** Receives one range of a request, and returns true to stop. */
@@ -91,4 +92,14 @@ export function rangeQueue({ body }: With<RangeRequest>): Kind {
 export function isReadTxn(txn: TxnRequest): boolean {
   const isRange = (op: TxnOp): boolean => op.kind === OpKind.Range;
   return txn.success.every(isRange) && txn.failure.every(isRange);
+}
+
+/** Returns true if a write keeps its order. */
+export function isOrdered(write: Command | undefined): write is Command {
+  if (write === undefined) return false;
+  // A compaction may take minutes. The other two must get through while writes are rejected.
+  const { type } = write;
+  return (
+    type !== FrameType.Compact && type !== FrameType.LeaseRevoke && type !== FrameType.QuotaChange
+  );
 }
