@@ -15,7 +15,7 @@ const PREFACE = 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n';
 const SETTINGS = Buffer.from([0, 0, 0, 4, 0, 0, 0, 0, 0]);
 
 t.test('the limit and keepalive flags of etcd take effect', async (t) => {
-  const { port: client, peerPort: peer } = await startAsEtcd(t, temporaryDirectory(t), [
+  const { port: client } = await startAsEtcd(t, temporaryDirectory(t), [
     ...['--max-request-bytes=4000000', '--max-txn-ops=200', '--experimental-max-learners=1'],
     ...[
       '--max-concurrent-streams=7',
@@ -37,7 +37,7 @@ t.test('the limit and keepalive flags of etcd take effect', async (t) => {
     ask('kv/put', { key, value: Buffer.alloc(bytes, 1).toString('base64') });
   t.equal(await put(3_999_000), 'fine');
   t.equal(await put(4_000_000), 'etcdserver: request is too large');
-  const native = connectNative({ endpoints: [`127.0.0.1:${peer}`], requestBytesMax: 4_000_000 });
+  const native = connectNative({ endpoints: [`127.0.0.1:${client}`], requestBytesMax: 4_000_000 });
   t.ok(await native.put('a', Buffer.alloc(3_999_000)), 'a native client can use the limit too');
   await native.close();
 
