@@ -98,15 +98,15 @@ t.test('a copy makes no history of its own until the cutover', async (t) => {
   await t.resolves(client.downgrade(DOWNGRADE));
 });
 
-t.test('a copy with a root password follows, and needs a login after the cutover', async (t) => {
+t.test('a copy without users refuses to start with a root password', async (t) => {
   const file = join(temporaryDirectory(t), 'password');
   writeFileSync(file, 'secret');
-  const { client, etcd, run, migrate } = await startPair(t, [], [`--root-password-file=${file}`]);
-  await etcd.write([put('a', '2')]);
-  t.match(await migrate('--until-equal'), { code: 0, output: 'equal at revision 3: 1 key' });
-  t.match(await migrate('--cutover'), { code: 0 });
-  await t.rejects(client.put('a', 'anonymous'), { code: ErrorCode.UserEmpty });
-  t.match(await run('get a --user root:secret'), { code: 0, output: 'a\n2\n' });
+  const { cluster } = await startPair(t);
+  await cluster.kill(0);
+  const serve = ['serve', '--id=0', '--data-dir=node-0', `--root-password-file=${file}`];
+  const { code, errorOutput } = await runCommand(serve, { cwd: cluster.directory });
+  t.not(code, 0);
+  t.match(errorOutput, /read-only copy of a migration.*add the flag after the cutover/s);
 });
 
 t.test('the snapshot and the backup of a copy give a writable cluster', async (t) => {

@@ -79,7 +79,7 @@ export type StandingOptions = {
   readonly raft: core.Raft;
   readonly store: Pick<
     Store,
-    'applied' | 'isHalted' | 'isSkipPending' | 'revision' | 'auth' | 'copy' | 'quotas' | 'v2'
+    'applied' | 'isHalted' | 'isSkipPending' | 'revision' | 'auth' | 'quotas' | 'v2'
   >;
   readonly transport: Pick<Transport, 'peers'>;
   readonly directory: IncarnationStorage;
@@ -199,17 +199,14 @@ export class Standing {
     return this.#needsReadIndex;
   }
 
-  /**
-   * Whether the server is to enable authentication, and that has not happened since the start. A
-   * migration's copy has its source's users until the cutover, and accepts no client's write.
-   */
+  /** Whether the server is to enable authentication, and that has not happened since the start. */
   get awaitsRoot(): boolean {
-    return this.#awaitsRoot && !this.#options.store.copy.isFollowing();
+    return this.#awaitsRoot;
   }
 
   /** Whether the store can decide what a caller may do. It may still be behind. */
   get knowsUsers(): boolean {
-    if (this.awaitsRoot || (this.#awaitsAdmission && this.#isNew)) return false;
+    if (this.#awaitsRoot || (this.#awaitsAdmission && this.#isNew)) return false;
     // A member with a conflict gets no further, and an operator may need its data.
     if (this.#conflict !== undefined) return true;
     if (this.#replayEndIndex > 0) return false;
@@ -345,7 +342,7 @@ export class Standing {
     this.rejectHeld(
       nowMs,
       ErrorCode.NoLeader,
-      this.awaitsRoot ? AWAITS_ROOT_DETAIL : BEHIND_DETAIL,
+      this.#awaitsRoot ? AWAITS_ROOT_DETAIL : BEHIND_DETAIL,
     );
     if (nowMs >= (this.#readIndexDueMs ?? Number.POSITIVE_INFINITY))
       this.#readIndexDueMs = undefined;

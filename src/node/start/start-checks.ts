@@ -29,6 +29,7 @@ export type Start = StartingNode & {
   readonly cluster: Pick<ClusterConfig, 'nodes'>;
   readonly forcesNewCluster?: boolean | undefined;
   readonly acceptsDataLoss?: boolean | undefined;
+  readonly createsRoot?: boolean | undefined;
 };
 
 /** What the checks need to know of a directory's small files. */
@@ -45,11 +46,12 @@ export const RETURNED_COPY_REASON =
 /**
  * Runs the checks that precede the recovery of the WAL.
  *
- * @throws NodeFault MemberRemoved, DirectoryNewer, LogRolledBack
+ * @throws NodeFault MemberRemoved, DirectoryNewer, Configuration, LogRolledBack
  */
 export function checkStart(start: Start, directory: DirectoryFacts, store: Store): void {
   if (wasRemoved(store.applied().configuration, start.id)) throw removedFault(start);
   checkClusterVersion(start, store);
+  checkRootCreatable(start, store);
   if (!directory.isReturnedCopy) return;
   // The copy must catch up from a majority of the others. Without one it would serve old data.
   const isAllowed = start.forcesNewCluster
@@ -61,6 +63,14 @@ export function checkStart(start: Start, directory: DirectoryFacts, store: Store
     '--force-new-cluster --accept-data-loss';
   const what = `${RETURNED_COPY_REASON}, so it may lack acknowledged writes`;
   throw new NodeFault(FaultKind.LogRolledBack, what, { path: start.dataDir, remedy });
+}
+
+/** @throws NodeFault if the member would wait for a root that it cannot create */
+function checkRootCreatable({ createsRoot, dataDir }: Start, store: Store): void {
+  if (createsRoot !== true || !store.copy.isFollowing() || store.auth.status().isEnabled) return;
+  const what = '--root-password-file cannot change the read-only copy of a migration';
+  const remedy = 'enable authentication in the source first, or add the flag after the cutover';
+  throw new NodeFault(FaultKind.Configuration, what, { path: dataDir, remedy });
 }
 
 /** @throws NodeFault if the cluster version is newer than the node's protocol version */
