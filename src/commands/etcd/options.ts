@@ -121,7 +121,7 @@ function checkServeVariables(
 /**
  * Reads the config file. As in etcd, flags and variables are then ignored.
  *
- * @throws CommandError if one of them asks for a protection that the file does not mention
+ * @throws CommandError if one of them asks for a protection that the file leaves off
  */
 async function readFileInstead(
   path: string,
@@ -139,10 +139,13 @@ async function readFileInstead(
   const warnings = [...file.warnings];
   for (const [name, value] of new Map([...variables, ...flags])) {
     const flag = ETCD_FLAGS.get(name);
-    if (flag === undefined || value === '' || !isSecuritySetting(name)) continue;
+    const isBackup = name === 'backup-target';
+    if (flag === undefined || value === '' || !(isSecuritySetting(name) || isBackup)) continue;
     const what = `--${name} is ignored: with --config-file, only the settings in ${path} apply`;
-    const isDropped = !given.has(name) && !isSame(flag.kind, value, flag.initial);
-    if (isDropped && requestsProtection(name, value)) {
+    const isOn = (text = ''): boolean => (isBackup ? text !== '' : requestsProtection(name, text));
+    const isLenient =
+      isSame(flag.kind, value, flag.initial) || value === '*' || /insecure/.test(name);
+    if (isOn(value) && !isOn(given.get(name)) && !isLenient) {
       throw startupError(`${what}; move it into that file, or remove the flag and its variable`);
     }
     warnings.push(what);

@@ -17,6 +17,7 @@ import {
   nodeDirOf,
   removeDowngradeLink,
   shutOutEtcd,
+  snapAsideOf,
   walDirOf,
 } from './layout.ts';
 
@@ -61,7 +62,7 @@ export function findNodeDir({ dataDir, etcdImport }: ServerConfig): string {
   // Any server opens a directory that `kvorum etcd` or a restore with etcd's flags has made.
   if (etcdImport === undefined) {
     if (isNodeDir(nodeDir)) return nodeDir;
-    if (!existsSync(databaseOf(dataDir))) return dataDir;
+    if (!existsSync(databaseOf(dataDir)) && !existsSync(snapAsideOf(dataDir))) return dataDir;
     const remedy = 'take it over with `kvorum etcd`, or choose another data directory';
     throw new ServerError(
       `${dataDir} holds etcd's data, which this server would ignore: ${remedy}`,

@@ -33,7 +33,12 @@ import { countMembers, type RestoredCluster, readRestoredCluster } from '../../e
 import { entriesAfter } from '../../etcd/wal/read-log.ts';
 import { listSegments, readSegments } from '../../etcd/wal/segments.ts';
 import { firstConfiguration } from '../../node/peers/roster.ts';
-import { ORIGIN_NAME, restoreDirectory, restoredClusterId } from '../../node/start/restore.ts';
+import {
+  isAutoRestored,
+  ORIGIN_NAME,
+  restoreDirectory,
+  restoredClusterId,
+} from '../../node/start/restore.ts';
 import { newClusterOf } from '../discovery/new-cluster.ts';
 import type { StartObserver } from '../start-observer.ts';
 import { memberAddress } from '../urls.ts';
@@ -207,7 +212,7 @@ export async function checkOrigin(dataDir: string, nodeDir: string): Promise<voi
  */
 export async function checkLeftover(aside: string, nodeDir: string): Promise<void> {
   const origin = join(nodeDir, ORIGIN_NAME);
-  if (!existsSync(origin)) return;
+  if (!existsSync(origin) || isAutoRestored(nodeDir)) return;
   // An operator may have deleted or truncated the leftover to free its space.
   const database = await inspectDatabase(join(aside, 'db')).catch(() => undefined);
   if (database === undefined) return;

@@ -166,16 +166,22 @@ t.test('Kubernetes service variables only cause a warning', async (t) => {
   }
 });
 
-t.test('a security flag that the file overrides is reported', async (t) => {
-  const file = 'client-transport-security: {client-cert-auth: false}';
+t.test('a security flag that the file repeats is reported', async (t) => {
+  const file = 'client-transport-security: {client-cert-auth: true}';
   const { warnings } = await read(file, '--client-cert-auth');
   t.match(warnings, [/^--client-cert-auth is ignored: with --config-file/]);
 });
 
 t.test('a protection that only a flag beside the file asks for stops the start', async (t) => {
-  const message = /^--client-cert-auth is ignored: .*; move it into that file/;
-  await t.rejects(read('name: a', '--client-cert-auth'), { message });
-  for (const flag of ['--client-cert-auth=false', '--auth-token=simple']) {
+  const message = /^--[a-z-]+ is ignored: .*; move it into that file/;
+  for (const file of ['name: a', 'client-transport-security: {client-cert-auth: false}']) {
+    await t.rejects(read(file, '--client-cert-auth'), { message });
+  }
+  await t.rejects(read('name: a', '--backup-target=/backups'), { message });
+  for (const flag of [
+    ...['--client-cert-auth=false', '--auth-token=simple', '--cors=*'],
+    '--discovery-insecure-skip-tls-verify',
+  ]) {
     await t.resolves(read('name: a', flag), flag);
   }
 });
