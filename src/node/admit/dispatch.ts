@@ -124,9 +124,9 @@ function routeWrite(
 ): void {
   const { member } = client;
   // This responder does not forward, so the client gets a redirect or NoLeader, and retries.
-  if (command.type === FrameType.Once && !client.responder.admitInOrder(command)) {
-    return member.redirect(responder, id);
-  }
+  const mayPass = command.type === FrameType.Once && !client.responder.admitInOrder(command);
+  // An anonymous caller is rejected below, and must not learn the leader's address.
+  if (mayPass && !isAnonymous(member, responder)) return member.redirect(responder, id);
   // The write would be applied before the entry that enables authentication. Its client retries.
   if (client.standing.awaitsRoot && responder.principal !== CLUSTER) {
     return responder.reject(id, ErrorCode.NoLeader, AWAITS_ROOT_DETAIL);
