@@ -49,16 +49,6 @@ for (const [name, find] of checks) {
   });
 }
 
-t.test('the migration imports neither server nor backup code', async (t) => {
-  const files = tree.filter(({ path }) => path.startsWith('src/commands/migration/'));
-  const targets = files.flatMap((file) => importsOf(file)).map(({ target }) => target);
-  t.ok(targets.length > 0);
-  t.strictSame(
-    targets.filter((target) => /^src\/(server|backup|commands\/backups)\//.test(target)),
-    [],
-  );
-});
-
 /** A tree from pairs of path and text. */
 function sources(...files: readonly (readonly [string, string])[]): Source[] {
   return files.map(([path, text]) => createSource(path, text));
@@ -137,6 +127,9 @@ const wrongImports = [
   ['src/client/connect.ts', '../node/member.ts', 'client imports src/node/member.ts'],
   ['src/gateway/v3.ts', '../kvstore/store.ts', 'gateway imports src/kvstore/store.ts'],
   ['src/gateway/v3.ts', '../node/member.ts', 'gateway imports src/node/member.ts'],
+  ['src/migration/copy.ts', '../server/start.ts', 'migration imports src/server/start.ts'],
+  ['src/migration/copy.ts', '../backup/catalog.ts', 'migration imports src/backup/catalog.ts'],
+  ['src/diagnose/advice.ts', '../commands/run.ts', 'diagnose imports src/commands/run.ts'],
   ['src/commands/put.ts', '../main.ts', 'commands imports src/main.ts'],
   ['src/main.ts', './node/member.ts', 'main imports src/node/member.ts'],
   ['src/kvorum.ts', './commands/put.ts', 'kvorum imports src/commands/put.ts'],

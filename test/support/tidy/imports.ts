@@ -25,6 +25,8 @@ const ALLOWED: Readonly<Record<string, readonly string[]>> = {
   dns: ['base', 'rpc', 'client'],
   backup: ['base', 'rpc', 'kvstore', 'node', 'client'],
   server: ['backup', 'base', 'tls', 'rpc', 'kvstore', 'etcd', 'node', 'client', 'gateway', 'dns'],
+  diagnose: ['base', 'kvstore', 'node', 'node/raft', 'client', 'gateway', 'backup', 'server'],
+  migration: ['base', 'tls', 'rpc', 'kvstore', 'etcd', 'node', 'client', 'gateway'],
   commands: [
     'base',
     'tls',
@@ -38,6 +40,8 @@ const ALLOWED: Readonly<Record<string, readonly string[]>> = {
     'dns',
     'backup',
     'server',
+    'diagnose',
+    'migration',
   ],
   ui: ['etcd', 'base'],
   sim: ['base', 'rpc', 'kvstore', 'node', 'node/raft', 'client', 'gateway'],
