@@ -5,8 +5,17 @@
 
 import type { Client } from '../../../include/client.ts';
 import type { NodeId } from '../../../include/node.ts';
-import { KvorumError, type StatusReply } from '../../../include/rpc.ts';
+import { ErrorCode, KvorumError, type StatusReply } from '../../../include/rpc.ts';
 import { formatEndpoint } from '../routing/endpoint.ts';
+
+/** Errors with which a running node rejects the client's credentials. */
+export const LOGIN_ERRORS: readonly ErrorCode[] = [
+  ErrorCode.UserEmpty,
+  ErrorCode.AuthFailed,
+  ErrorCode.NoPasswordUser,
+  ErrorCode.InvalidAuthToken,
+  ErrorCode.PermissionDenied,
+];
 
 /** What the survey found out about one node. */
 export type DiscoveredNode = {

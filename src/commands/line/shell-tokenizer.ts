@@ -62,7 +62,4 @@ function resolveEscapes(text: string): string {
   return text.replace(/\\(.)/gs, (whole, character) => ESCAPES.get(character) ?? whole);
 }
 
-/** Quotes a word for any POSIX shell, if it needs that. */
-export function quoteShellWord(word: string): string {
-  return /^[\w%+,./:@-][\w%+,./:=@-]*$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
-}
+export { quoteShellWord } from '../../base/shell-word.ts';

@@ -1,20 +1,15 @@
 /** Finds the nodes that a command about the whole cluster addresses. */
 
 import type { Client } from '../../../include/client.ts';
-import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
+import { KvorumError } from '../../../include/rpc.ts';
 import { parseMemberUrls, shownUrls } from '../../base/member-urls.ts';
-import { type DiscoveredNode, discoverNodes } from '../../client/operations/discovery.ts';
+import {
+  type DiscoveredNode,
+  discoverNodes,
+  LOGIN_ERRORS,
+} from '../../client/operations/discovery.ts';
 import { formatEndpoint } from '../../client/routing/endpoint.ts';
 import type { Invocation } from './context.ts';
-
-/** Errors with which a running node rejects the client's credentials. */
-export const LOGIN_ERRORS: readonly ErrorCode[] = [
-  ErrorCode.UserEmpty,
-  ErrorCode.AuthFailed,
-  ErrorCode.NoPasswordUser,
-  ErrorCode.InvalidAuthToken,
-  ErrorCode.PermissionDenied,
-];
 
 /**
  * Queries the status of the endpoints and of all members that they know.

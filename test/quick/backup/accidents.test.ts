@@ -5,8 +5,8 @@ import type { BackupConfig } from '../../../include/backup.ts';
 import { chooseTimeline } from '../../../src/backup/restore/choose-timeline.ts';
 import { verifyTimeline } from '../../../src/backup/restore/verify.ts';
 import { timeoutReason } from '../../../src/commands/backups/backup/wait.ts';
-import { diagnose } from '../../../src/commands/maintenance/diagnose/advice.ts';
-import { describeTarget } from '../../../src/commands/maintenance/diagnose/read-archives.ts';
+import { diagnose } from '../../../src/diagnose/advice.ts';
+import { describeTarget } from '../../../src/diagnose/read-archives.ts';
 import { ModelSite } from '../../support/backup/model-site.ts';
 
 t.setTimeout(900_000);

@@ -8,9 +8,9 @@ import type { Test } from 'tap';
 import type { OperatorClient } from '../../../include/client.ts';
 import { NO_NODE } from '../../../include/node.ts';
 import { KvorumError } from '../../../include/rpc.ts';
-import type { Option } from '../../../src/commands/maintenance/diagnose/advice.ts';
-import type { Step } from '../../../src/commands/maintenance/diagnose/plans.ts';
-import type { JsonReport } from '../../../src/commands/maintenance/diagnose/report-file.ts';
+import type { Option } from '../../../src/diagnose/advice.ts';
+import type { Step } from '../../../src/diagnose/plans.ts';
+import type { JsonReport } from '../../../src/diagnose/report-file.ts';
 import { SHELL_COMMAND } from '../program.ts';
 import {
   type ClusterOptions,

@@ -6,7 +6,7 @@
 
 import { execFileSync } from 'node:child_process';
 import t, { type Test } from 'tap';
-import type { JsonReport } from '../../../src/commands/maintenance/diagnose/report-file.ts';
+import type { JsonReport } from '../../../src/diagnose/report-file.ts';
 import { probeMachine } from '../../support/chaos/machine.ts';
 import { ALL, actionsOf, Operator, startOperated } from '../../support/cluster/operator.ts';
 import { createCluster } from '../../support/cluster/processes.ts';

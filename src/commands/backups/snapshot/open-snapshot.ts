@@ -13,6 +13,7 @@ import {
   SNAPSHOT_HEADER_BYTES,
   SNAPSHOT_TRAILER_BYTES,
 } from '../../../client/operations/snapshot-file.ts';
+import type { SnapshotState } from '../../../diagnose/read-archives.ts';
 import { type FillStore, fillFromSnapshot } from '../../../kvstore/snapshots/restore.ts';
 import { SnapshotSummary } from '../../../kvstore/snapshots/summary.ts';
 import { CommandError, ExitCode } from '../../line/errors.ts';
@@ -72,18 +73,8 @@ export function readSnapshotStatus(path: string): Promise<SnapshotStatus> {
   });
 }
 
-/**
- * Reads a whole snapshot and returns the state that it holds. etcd's format has no cluster id and
- * no log position.
- *
- * @throws CommandError if the file is invalid
- */
-export function readSnapshotState(
-  path: string,
-): Promise<
-  Pick<SnapshotInfo, 'revision'> &
-    Partial<SnapshotInfo & { clusterId: bigint; isFromEtcd: boolean }>
-> {
+/** Reads a whole snapshot and returns its state. @throws CommandError if the file is invalid */
+export function readSnapshotState(path: string): Promise<SnapshotState> {
   return withPathInErrors(path, async () => {
     if (await isEtcdFile(path)) {
       const { isWrittenByEtcd } = await import('./etcd-source.ts');

@@ -2,11 +2,17 @@
 
 import { formatTime } from '../../../backup/restore/point.ts';
 import { printable } from '../../../base/printable.ts';
+import type { Advice, Diagnosis, Option } from '../../../diagnose/advice.ts';
+import {
+  endpointOf,
+  type Findings,
+  isLive,
+  ownRecord,
+  type Source,
+} from '../../../diagnose/facts.ts';
+import { type History, isEmpty } from '../../../diagnose/histories.ts';
 import { describeConflict } from '../../../node/standing/conflicts.ts';
 import { wrap } from '../../terminal/wrap.ts';
-import type { Advice, Diagnosis, Option } from './advice.ts';
-import { endpointOf, type Findings, isLive, ownRecord, type Source } from './facts.ts';
-import { type History, isEmpty } from './histories.ts';
 
 /** Text is wrapped at the terminal's width, within these limits. */
 const COLUMNS_MIN = 40;

@@ -1,16 +1,25 @@
 /** Gathers the facts for `kvorum diagnose`, and prints the report. */
 
-import { existsSync, statSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { ArgumentsCamelCase } from 'yargs';
-import { parseLocation } from '../../../backup/target/location.ts';
-import { checkTarget } from '../../../backup/target/open-target.ts';
-import { codeOf } from '../../../base/errors.ts';
 import { usesTls } from '../../../client/routing/transport.ts';
+import { diagnose } from '../../../diagnose/advice.ts';
+import {
+  type Caller,
+  endpointOf,
+  type Findings,
+  mergeFindings,
+  withoutDuplicates,
+} from '../../../diagnose/facts.ts';
+import { queryMembers } from '../../../diagnose/read-members.ts';
+import { type PathAccess, readPath } from '../../../diagnose/read-path.ts';
+import { formatJsonReport } from '../../../diagnose/report-file.ts';
 import { readNodesConf } from '../../../node/peers/nodes-conf-file.ts';
 import { asideName } from '../../../node/start/incarnation-file.ts';
+import { readSnapshotState } from '../../backups/snapshot/open-snapshot.ts';
 import { commandArguments } from '../../line/arguments.ts';
-import { type CommandContext, completeLogin } from '../../line/context.ts';
+import { type CommandContext, completeLogin, openClient } from '../../line/context.ts';
 import { CommandError, ExitCode, ReportedFailure } from '../../line/errors.ts';
 import {
   type FlagReader,
@@ -19,20 +28,7 @@ import {
   readSettings,
   type Settings,
 } from '../../line/settings.ts';
-import { diagnose } from './advice.ts';
-import {
-  type Caller,
-  endpointOf,
-  type Findings,
-  mergeFindings,
-  unreadablePath,
-  withoutDuplicates,
-} from './facts.ts';
 import { formatReport } from './format-report.ts';
-import { readBackup, readSnapshot } from './read-archives.ts';
-import { readDirectory } from './read-directory.ts';
-import { readMembers } from './read-members.ts';
-import { formatJsonReport, readJsonReport } from './report-file.ts';
 
 /** Runs the command. @throws CommandError, KvorumError or NodeFault for invalid flags */
 export async function runDiagnosis(
@@ -48,10 +44,16 @@ export async function runDiagnosis(
   const flag = flagReader(argv, terminal.environment);
   const caller = callerOf(settings, flag);
   const paths = commandArguments(argv);
+  const access: PathAccess = {
+    credentialsFile: flag('backup-credentials-file'),
+    environment: terminal.environment,
+    warn: (warning) => terminal.writeError(`Warning: ${warning}\n`),
+    readSnapshot: readSnapshotState,
+  };
 
   // Members are read last, so that a backup of a running cluster is never ahead of them.
   const all: Findings[] = [];
-  for (const path of paths) all.push(await readPath(context, path, flag));
+  for (const path of paths) all.push(await readPath(path, access));
   const useful = paths.filter((_, slot) => all[slot]!.sources.length > 0);
   if (paths.length === 0 || !hasDefaultEndpoints) {
     const listed = hasDefaultEndpoints ? caller.conf?.nodes.map(endpointOf) : undefined;
@@ -68,30 +70,17 @@ export async function runDiagnosis(
   if (facts.sources.length === 0) throw new ReportedFailure(ExitCode.Error);
 }
 
-async function readPath(
-  { terminal }: CommandContext,
-  given: string,
-  flag: FlagReader,
+function readMembers(
+  context: CommandContext,
+  given: Settings,
+  endpoints: readonly string[],
 ): Promise<Findings> {
-  // A URL that is rejected may hold a secret.
-  let shown = 'a URL';
-  try {
-    const location = parseLocation('the source', given);
-    const isLocal = location.kind === 'directory';
-    shown = isLocal ? location.path : given;
-    if (isLocal && statSync(shown).isFile()) return readJsonReport(shown) ?? readSnapshot(shown);
-    const config = { location, credentialsFile: flag('backup-credentials-file') };
-    for (const warning of checkTarget(config, terminal.environment)) {
-      terminal.writeError(`Warning: ${warning}\n`);
-    }
-    const backup = await readBackup(shown, config, terminal.environment);
-    if (backup !== undefined) return backup;
-    return isLocal ? readDirectory(shown) : unreadablePath(shown, 'it holds no backups');
-  } catch (cause) {
-    const isMissing = codeOf(cause) === 'ENOENT';
-    const missing = 'it does not exist; to query a running member, use --endpoints';
-    return unreadablePath(shown, isMissing ? missing : cause);
-  }
+  // The endpoints that members list have no scheme.
+  const settings = { ...given, tls: usesTls(given) ? (given.tls ?? {}) : undefined };
+  const anonymous = { ...settings, login: undefined, token: undefined };
+  return queryMembers(endpoints, (endpoint, isAnonymous) =>
+    openClient(context, isAnonymous ? anonymous : settings, [endpoint]),
+  );
 }
 
 function callerOf(settings: Settings, flag: FlagReader): Omit<Caller, 'paths'> {

@@ -3,7 +3,7 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import t from 'tap';
-import { readState } from '../../../../src/commands/maintenance/diagnose/read-state.ts';
+import { readState } from '../../../../src/diagnose/read-state.ts';
 import { createLmdbLocation } from '../../../../src/kvstore/lmdb/store-directory.ts';
 import { openStore } from '../../../../src/kvstore/store.ts';
 import { reconcile } from '../../../../src/node/start/reconcile.ts';

@@ -2,8 +2,8 @@
 
 import t from 'tap';
 import type { ClusterConfig } from '../../../../include/node.ts';
-import { startLine } from '../../../../src/commands/maintenance/diagnose/command-lines.ts';
-import { type Caller, clusterText } from '../../../../src/commands/maintenance/diagnose/facts.ts';
+import { startLine } from '../../../../src/diagnose/command-lines.ts';
+import { type Caller, clusterText } from '../../../../src/diagnose/facts.ts';
 import { parseNodesConf } from '../../../../src/node/peers/nodes-conf.ts';
 import { firstConfiguration, rosterOfNodes } from '../../../../src/node/peers/roster.ts';
 import { checkBootstrapList } from '../../../../src/server/bootstrap/outdated-list.ts';

@@ -5,8 +5,8 @@
  */
 
 import { ConflictKind, MessageType, Role } from '../../../../include/node.ts';
-import { diagnose, type Option } from '../../../../src/commands/maintenance/diagnose/advice.ts';
-import { isArchive } from '../../../../src/commands/maintenance/diagnose/facts.ts';
+import { diagnose, type Option } from '../../../../src/diagnose/advice.ts';
+import { isArchive } from '../../../../src/diagnose/facts.ts';
 import { changeIncarnations, incarnationRecord } from '../../../../src/node/raft/raft.ts';
 import { foreignError } from '../../../../src/node/standing/conflicts.ts';
 import type { RecoveryOptions } from './run.ts';

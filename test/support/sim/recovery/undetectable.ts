@@ -6,7 +6,7 @@
 
 import { NO_NODE, type Term } from '../../../../include/node.ts';
 import { RECONNECT_MAX_MS, supports } from '../../../../include/rpc.ts';
-import type { Source } from '../../../../src/commands/maintenance/diagnose/facts.ts';
+import type { Source } from '../../../../src/diagnose/facts.ts';
 import { incarnationRecord } from '../../../../src/node/raft/raft.ts';
 import type { Period } from './backups.ts';
 import {

@@ -1,6 +1,6 @@
 /** Compares what an option says it loses with what the cluster lacks after its steps. */
 
-import type { Diagnosis, Option } from '../../../../../src/commands/maintenance/diagnose/advice.ts';
+import type { Diagnosis, Option } from '../../../../../src/diagnose/advice.ts';
 import type { Counters } from '../../../../../src/sim/world/counters.ts';
 import { must } from '../../../../../src/sim/world/violation.ts';
 import type { Period } from '../backups.ts';

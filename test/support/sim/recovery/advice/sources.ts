@@ -14,17 +14,11 @@ import {
   mergeFindings,
   type Source,
   withoutDuplicates,
-} from '../../../../../src/commands/maintenance/diagnose/facts.ts';
-import {
-  describeSnapshot,
-  describeTarget,
-} from '../../../../../src/commands/maintenance/diagnose/read-archives.ts';
-import {
-  describeFiles,
-  homeOfNodeDir,
-} from '../../../../../src/commands/maintenance/diagnose/read-directory.ts';
-import { queryMembers } from '../../../../../src/commands/maintenance/diagnose/read-members.ts';
-import { stateOf } from '../../../../../src/commands/maintenance/diagnose/read-state.ts';
+} from '../../../../../src/diagnose/facts.ts';
+import { describeSnapshot, describeTarget } from '../../../../../src/diagnose/read-archives.ts';
+import { describeFiles, homeOfNodeDir } from '../../../../../src/diagnose/read-directory.ts';
+import { queryMembers } from '../../../../../src/diagnose/read-members.ts';
+import { stateOf } from '../../../../../src/diagnose/read-state.ts';
 import { openStore, type Store } from '../../../../../src/kvstore/store.ts';
 import { createMemoryLocation } from '../../../../../src/sim/disk/memory-base.ts';
 import type { Stage } from '../accidents.ts';

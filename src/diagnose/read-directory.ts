@@ -2,20 +2,16 @@
 
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { type Ancestor, type Conflict, NO_INCARNATION } from '../../../../include/node.ts';
-import { isDirectoryLocked } from '../../../node/disk/directory-lock.ts';
-import type { OwnIncarnation } from '../../../node/standing/own-incarnation.ts';
-import { hasFiles } from '../../../node/start/directory-files.ts';
-import {
-  hasIncarnationsFormat,
-  type Identity,
-  readIdentity,
-} from '../../../node/start/identity-file.ts';
-import { readIncarnationFile } from '../../../node/start/incarnation-file.ts';
-import { isAutoRestored, TIMELINE_NAME } from '../../../node/start/restore.ts';
-import { openRunningFile } from '../../../node/start/running-file.ts';
-import { readAncestorsFile, readConflictFile } from '../../../node/start/standing-files.ts';
-import { inspectOwner } from '../../../node/wal/inspect.ts';
+import { type Ancestor, type Conflict, NO_INCARNATION } from '../../include/node.ts';
+import { isDirectoryLocked } from '../node/disk/directory-lock.ts';
+import type { OwnIncarnation } from '../node/standing/own-incarnation.ts';
+import { hasFiles } from '../node/start/directory-files.ts';
+import { hasIncarnationsFormat, type Identity, readIdentity } from '../node/start/identity-file.ts';
+import { readIncarnationFile } from '../node/start/incarnation-file.ts';
+import { isAutoRestored, TIMELINE_NAME } from '../node/start/restore.ts';
+import { openRunningFile } from '../node/start/running-file.ts';
+import { readAncestorsFile, readConflictFile } from '../node/start/standing-files.ts';
+import { inspectOwner } from '../node/wal/inspect.ts';
 import {
   checkAnchor,
   databaseOf,
@@ -24,7 +20,7 @@ import {
   isNodeDir,
   memberDirOf,
   nodeDirOf,
-} from '../../../server/etcd-import/layout.ts';
+} from '../server/etcd-import/layout.ts';
 import {
   BLANK_SOURCE,
   clusterText,

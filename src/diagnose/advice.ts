@@ -6,9 +6,9 @@
  * - If several histories hold writes of their own, each gets an option, the latest first.
  */
 
-import { describeEnd } from '../../../backup/restore/choose-timeline.ts';
-import { Descent, findLatest, isLater } from '../../../node/standing/descent.ts';
-import { generationOf } from '../../../node/standing/evidence.ts';
+import { describeEnd } from '../backup/restore/choose-timeline.ts';
+import { Descent, findLatest, isLater } from '../node/standing/descent.ts';
+import { generationOf } from '../node/standing/evidence.ts';
 import { clientLine, dataDirOf } from './command-lines.ts';
 import {
   compareHistories,

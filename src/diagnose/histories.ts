@@ -5,16 +5,16 @@
  * separate groups, because each may hold writes that the other lacks.
  */
 
-import { type Configuration, ConflictKind } from '../../../../include/node.ts';
-import { wasRemoved } from '../../../node/peers/roster.ts';
+import { type Configuration, ConflictKind } from '../../include/node.ts';
+import { wasRemoved } from '../node/peers/roster.ts';
 import {
   compareDescent,
   Descent,
   type Fork,
   hasAll,
   sortByDescent,
-} from '../../../node/standing/descent.ts';
-import { generationOf } from '../../../node/standing/evidence.ts';
+} from '../node/standing/descent.ts';
+import { generationOf } from '../node/standing/evidence.ts';
 import { hasOtherLog, isLive, isServing, type Source } from './facts.ts';
 
 /** The sources that hold one sequence of entries. */

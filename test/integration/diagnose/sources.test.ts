@@ -5,16 +5,12 @@ import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import t, { type Test } from 'tap';
-import type { JsonReport } from '../../../../../src/commands/maintenance/diagnose/report-file.ts';
-import { AUTOMATIC_ORIGIN, ORIGIN_NAME } from '../../../../../src/node/start/restore.ts';
-import { openRunningFile } from '../../../../../src/node/start/running-file.ts';
-import { runCommand } from '../../../../support/commands/fake-terminal.ts';
-import { startOneNode } from '../../../../support/commands/one-node.ts';
-import {
-  RELEASE_NAMES,
-  type ReleaseName,
-  recordPath,
-} from '../../../../support/released/releases.ts';
+import type { JsonReport } from '../../../src/diagnose/report-file.ts';
+import { AUTOMATIC_ORIGIN, ORIGIN_NAME } from '../../../src/node/start/restore.ts';
+import { openRunningFile } from '../../../src/node/start/running-file.ts';
+import { runCommand } from '../../support/commands/fake-terminal.ts';
+import { startOneNode } from '../../support/commands/one-node.ts';
+import { RELEASE_NAMES, type ReleaseName, recordPath } from '../../support/released/releases.ts';
 
 function unpack(t: Test, release: ReleaseName): string {
   const home = t.testdir();

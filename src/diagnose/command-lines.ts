@@ -2,13 +2,13 @@
 
 import { isIP } from 'node:net';
 import { join } from 'node:path';
-import type { ClusterConfig, MemberRecord } from '../../../../include/node.ts';
-import { formatPoint } from '../../../backup/restore/point.ts';
-import { parseMemberUrl, servingAddressOf, shownUrls } from '../../../base/member-urls.ts';
-import { parseNodesConf } from '../../../node/peers/nodes-conf.ts';
-import { describeOutgrown } from '../../../server/bootstrap/outdated-list.ts';
-import { MEMBER_FILES } from '../../../server/bootstrap/replica-state.ts';
-import { quoteShellWord } from '../../line/shell-tokenizer.ts';
+import type { ClusterConfig, MemberRecord } from '../../include/node.ts';
+import { formatPoint } from '../backup/restore/point.ts';
+import { parseMemberUrl, servingAddressOf, shownUrls } from '../base/member-urls.ts';
+import { quoteShellWord } from '../base/shell-word.ts';
+import { parseNodesConf } from '../node/peers/nodes-conf.ts';
+import { describeOutgrown } from '../server/bootstrap/outdated-list.ts';
+import { MEMBER_FILES } from '../server/bootstrap/replica-state.ts';
 import { type Caller, clusterText, endpointOf, type Home, type Source } from './facts.ts';
 import { isLearner } from './seats.ts';
 

@@ -1,8 +1,8 @@
 /** Matches the members of a history with the sources that were found for them. Pure. */
 
-import { MemberGoal, type MemberRecord } from '../../../../include/node.ts';
-import { isAdmitted } from '../../../node/raft/incarnations.ts';
-import { majorityOf } from '../../../node/raft/quorum.ts';
+import { MemberGoal, type MemberRecord } from '../../include/node.ts';
+import { isAdmitted } from '../node/raft/incarnations.ts';
+import { majorityOf } from '../node/raft/quorum.ts';
 import { endpointOf, isIntact, isLive, isServing, ownRecord, type Source } from './facts.ts';
 import { type History, isEmpty } from './histories.ts';
 

@@ -3,12 +3,12 @@
  * by restoring a backup. Pure. No step deletes data; a directory that must be empty is set aside.
  */
 
-import type { MemberRecord } from '../../../../include/node.ts';
-import { placementOf } from '../../../base/placement.ts';
-import { parseNodesConf } from '../../../node/peers/nodes-conf.ts';
-import { rosterOfNodes } from '../../../node/peers/roster.ts';
-import { forceObstacleOf } from '../../../node/start/force-checks.ts';
-import { CONFLICT_NAME, FORCE_USED_NAME } from '../../../node/start/standing-files.ts';
+import type { MemberRecord } from '../../include/node.ts';
+import { placementOf } from '../base/placement.ts';
+import { parseNodesConf } from '../node/peers/nodes-conf.ts';
+import { rosterOfNodes } from '../node/peers/roster.ts';
+import { forceObstacleOf } from '../node/start/force-checks.ts';
+import { CONFLICT_NAME, FORCE_USED_NAME } from '../node/start/standing-files.ts';
 import {
   addLine,
   type Cluster,

@@ -1,14 +1,10 @@
 /** An automatic restore that awaits its members never comes before a survivor. */
 
 import t from 'tap';
-import { diagnose } from '../../../../../src/commands/maintenance/diagnose/advice.ts';
-import {
-  BLANK_SOURCE,
-  type Caller,
-  type Source,
-} from '../../../../../src/commands/maintenance/diagnose/facts.ts';
-import { parseNodesConf } from '../../../../../src/node/peers/nodes-conf.ts';
-import { firstConfiguration } from '../../../../../src/node/peers/roster.ts';
+import { diagnose } from '../../../src/diagnose/advice.ts';
+import { BLANK_SOURCE, type Caller, type Source } from '../../../src/diagnose/facts.ts';
+import { parseNodesConf } from '../../../src/node/peers/nodes-conf.ts';
+import { firstConfiguration } from '../../../src/node/peers/roster.ts';
 
 const conf = parseNodesConf('', '0 host-0 7001\n1 host-1 7001\n2 host-2 7001');
 const flags = { paths: [], clientFlags: [], backupFlags: [] };

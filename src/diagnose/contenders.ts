@@ -1,6 +1,6 @@
 /** Finds the histories that could continue, and what continuing from given sources loses. Pure. */
 
-import { type Descent, hasAll, isLater, sortByDescent } from '../../../node/standing/descent.ts';
+import { type Descent, hasAll, isLater, sortByDescent } from '../node/standing/descent.ts';
 import { endpointOf, isArchive, isLive, isServing, type Source } from './facts.ts';
 import { compareSources, type History } from './histories.ts';
 

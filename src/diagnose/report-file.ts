@@ -4,8 +4,8 @@
  */
 
 import { closeSync, openSync, readFileSync, readSync } from 'node:fs';
-import { ConflictKind } from '../../../../include/node.ts';
-import { printable } from '../../../base/printable.ts';
+import { ConflictKind } from '../../include/node.ts';
+import { printable } from '../base/printable.ts';
 import type { Advice, Diagnosis } from './advice.ts';
 import { BLANK_SOURCE, type Findings, type Source } from './facts.ts';
 import type { History } from './histories.ts';

@@ -4,26 +4,22 @@
  */
 
 import { join } from 'node:path';
-import type { Store } from '../../../../include/kvstore.ts';
-import { type Entry, FaultKind, NodeFault, type SnapshotMeta } from '../../../../include/node.ts';
-import { applyEntry } from '../../../backup/restore/replay.ts';
-import { CorruptPageError } from '../../../kvstore/lmdb/pages.ts';
-import { openReadOnly, type ReadOnlyStore } from '../../../kvstore/lmdb/read-only.ts';
-import { storeFileOf } from '../../../kvstore/lmdb/store-directory.ts';
-import { NOTHING_APPLIED } from '../../../kvstore/state/store-state.ts';
-import { openStore } from '../../../kvstore/store.ts';
-import type { Disk } from '../../../node/disk/disk.ts';
-import { createConfigurations, latestConfiguration } from '../../../node/raft/configurations.ts';
-import { isStoreBlank } from '../../../node/standing/client-data.ts';
-import { holdsEntry } from '../../../node/start/reconcile.ts';
-import {
-  checkStart,
-  checkTermUsable,
-  type DirectoryFacts,
-} from '../../../node/start/start-checks.ts';
-import { inspectLog } from '../../../node/wal/inspect.ts';
-import type { Recovered } from '../../../node/wal/recover.ts';
-import type { LogOwner } from '../../../node/wal/segment-header.ts';
+import type { Store } from '../../include/kvstore.ts';
+import { type Entry, FaultKind, NodeFault, type SnapshotMeta } from '../../include/node.ts';
+import { applyEntry } from '../backup/restore/replay.ts';
+import { CorruptPageError } from '../kvstore/lmdb/pages.ts';
+import { openReadOnly, type ReadOnlyStore } from '../kvstore/lmdb/read-only.ts';
+import { storeFileOf } from '../kvstore/lmdb/store-directory.ts';
+import { NOTHING_APPLIED } from '../kvstore/state/store-state.ts';
+import { openStore } from '../kvstore/store.ts';
+import type { Disk } from '../node/disk/disk.ts';
+import { createConfigurations, latestConfiguration } from '../node/raft/configurations.ts';
+import { isStoreBlank } from '../node/standing/client-data.ts';
+import { holdsEntry } from '../node/start/reconcile.ts';
+import { checkStart, checkTermUsable, type DirectoryFacts } from '../node/start/start-checks.ts';
+import { inspectLog } from '../node/wal/inspect.ts';
+import type { Recovered } from '../node/wal/recover.ts';
+import type { LogOwner } from '../node/wal/segment-header.ts';
 import { historyText, type Source } from './facts.ts';
 
 /** Memory for the effects of unapplied entries. Beyond it, the revision is a lower bound. */

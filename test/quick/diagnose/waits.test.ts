@@ -2,13 +2,13 @@
 
 import { rmSync } from 'node:fs';
 import t from 'tap';
-import { MessageType, TERM_USABLE_MAX } from '../../../../../include/node.ts';
-import { createMessage } from '../../../../../src/node/raft/message.ts';
-import { step } from '../../../../../src/node/raft/raft.ts';
-import { createWaits, WAITS } from '../../../../../src/node/standing/waits.ts';
-import { runCommand } from '../../../../support/commands/fake-terminal.ts';
-import { GrowingCluster } from '../../../../support/node/growing-cluster.ts';
-import { until } from '../../../../support/wait.ts';
+import { MessageType, TERM_USABLE_MAX } from '../../../include/node.ts';
+import { createMessage } from '../../../src/node/raft/message.ts';
+import { step } from '../../../src/node/raft/raft.ts';
+import { createWaits, WAITS } from '../../../src/node/standing/waits.ts';
+import { runCommand } from '../../support/commands/fake-terminal.ts';
+import { GrowingCluster } from '../../support/node/growing-cluster.ts';
+import { until } from '../../support/wait.ts';
 
 t.setTimeout(280_000);
 

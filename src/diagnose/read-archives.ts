@@ -1,12 +1,12 @@
-/** Reads snapshot files and the timelines of continuous backups. */
+/** Describes snapshot files, and reads the timelines of continuous backups. */
 
-import type { TargetConfig } from '../../../../include/backup.ts';
-import { chainFrom, readHeads, readTimeline, type Timeline } from '../../../backup/catalog.ts';
-import { describeTimelines, type TimelineCopy } from '../../../backup/lineage.ts';
-import { openTarget } from '../../../backup/target/open-target.ts';
-import type { Environment, Target } from '../../../backup/target/target.ts';
-import { requestEach } from '../../../base/request-each.ts';
-import { readSnapshotState } from '../../backups/snapshot/open-snapshot.ts';
+import type { TargetConfig } from '../../include/backup.ts';
+import type { SnapshotInfo } from '../../include/kvstore.ts';
+import { chainFrom, readHeads, readTimeline, type Timeline } from '../backup/catalog.ts';
+import { describeTimelines, type TimelineCopy } from '../backup/lineage.ts';
+import { openTarget } from '../backup/target/open-target.ts';
+import type { Environment, Target } from '../backup/target/target.ts';
+import { requestEach } from '../base/request-each.ts';
 import {
   BLANK_SOURCE,
   clusterText,
@@ -17,21 +17,14 @@ import {
   unreadablePath,
 } from './facts.ts';
 
-/** Reads and verifies a snapshot in kvorum's or etcd's format. Never rejects. */
-export async function readSnapshot(location: string): Promise<Findings> {
-  try {
-    const source = describeSnapshot(location, await readSnapshotState(location));
-    return { sources: [source], unreadable: [] };
-  } catch (cause) {
-    if (!(cause instanceof Error)) throw cause;
-    return unreadablePath(location, cause.message.replace(`${location}: `, ''));
-  }
-}
+/** What a snapshot file holds. etcd's format has no cluster id and no log position. */
+export type SnapshotState = Pick<SnapshotInfo, 'revision'> &
+  Partial<SnapshotInfo & { clusterId: bigint; isFromEtcd: boolean }>;
 
 /** Returns the source for a snapshot file with this content. */
 export function describeSnapshot(
   location: string,
-  { clusterId, applied, revision, isFromEtcd }: Awaited<ReturnType<typeof readSnapshotState>>,
+  { clusterId, applied, revision, isFromEtcd }: SnapshotState,
 ): Source {
   return {
     ...BLANK_SOURCE,

@@ -8,10 +8,10 @@ import type {
   Explanation,
   MemberRecord,
   NodeId,
-} from '../../../../include/node.ts';
-import { messageOf } from '../../../base/errors.ts';
-import { formatEndpoint } from '../../../client/routing/endpoint.ts';
-import { formatIncarnation } from '../../../node/standing/own-incarnation.ts';
+} from '../../include/node.ts';
+import { messageOf } from '../base/errors.ts';
+import { formatEndpoint } from '../client/routing/endpoint.ts';
+import { formatIncarnation } from '../node/standing/own-incarnation.ts';
 
 /** A running member, a data directory, a set-aside copy, a snapshot file or a backup timeline. */
 export type SourceKind = 'member' | 'directory' | 'set-aside' | 'snapshot' | 'backup';

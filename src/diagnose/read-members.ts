@@ -1,18 +1,14 @@
 /** Queries running members, and every member that they list. No request needs a quorum. */
 
-import type { OperatorClient } from '../../../../include/client.ts';
-import { type Configuration, NO_NODE, WAIT_METRIC } from '../../../../include/node.ts';
-import { ErrorCode, KvorumError, type StatusReply, supports } from '../../../../include/rpc.ts';
-import { hasCode, ignoreRequestError } from '../../../base/errors.ts';
-import { DISCOVERED_MAX } from '../../../client/operations/discovery.ts';
-import { explanationOf, labelsOf, type NodeSample } from '../../../client/operations/node-rates.ts';
-import { roleName } from '../../../client/operations/status-rows.ts';
-import { parseEndpoint } from '../../../client/routing/endpoint.ts';
-import { usesTls } from '../../../client/routing/transport.ts';
-import { ALARM_NAMES } from '../../../gateway/v3/alarms.ts';
-import { type CommandContext, openClient } from '../../line/context.ts';
-import type { Settings } from '../../line/settings.ts';
-import { LOGIN_ERRORS } from '../../line/survey.ts';
+import type { OperatorClient } from '../../include/client.ts';
+import { type Configuration, NO_NODE, WAIT_METRIC } from '../../include/node.ts';
+import { ErrorCode, KvorumError, type StatusReply, supports } from '../../include/rpc.ts';
+import { hasCode, ignoreRequestError } from '../base/errors.ts';
+import { DISCOVERED_MAX, LOGIN_ERRORS } from '../client/operations/discovery.ts';
+import { explanationOf, labelsOf, type NodeSample } from '../client/operations/node-rates.ts';
+import { roleName } from '../client/operations/status-rows.ts';
+import { parseEndpoint } from '../client/routing/endpoint.ts';
+import { ALARM_NAMES } from '../gateway/v3/alarms.ts';
 import {
   BLANK_SOURCE,
   clusterText,
@@ -34,20 +30,6 @@ const NO_LOGIN =
   'or a token, or run kvorum diagnose on its data directory, which needs no login';
 
 /** Returns one source per member that responds. @throws KvorumError for invalid settings */
-export function readMembers(
-  context: CommandContext,
-  given: Settings,
-  endpoints: readonly string[],
-): Promise<Findings> {
-  // The endpoints that members list have no scheme.
-  const settings = { ...given, tls: usesTls(given) ? (given.tls ?? {}) : undefined };
-  const anonymous = { ...settings, login: undefined, token: undefined };
-  return queryMembers(endpoints, (endpoint, isAnonymous) =>
-    openClient(context, isAnonymous ? anonymous : settings, [endpoint]),
-  );
-}
-
-/** Like `readMembers`, with the caller's clients. */
 export async function queryMembers(
   endpoints: readonly string[],
   open: OpenMember,
