@@ -61,5 +61,3 @@ function closingQuote(line: string, from: number, quote: string): number {
 function resolveEscapes(text: string): string {
   return text.replace(/\\(.)/gs, (whole, character) => ESCAPES.get(character) ?? whole);
 }
-
-export { quoteShellWord } from '../../base/shell-word.ts';

@@ -2,7 +2,7 @@
 
 import type { Client } from '../../../include/client.ts';
 import { textToBytes } from '../../base/byte-text.ts';
-import { goQuote } from '../printers/go-quote.ts';
+import { goQuote } from '../../base/go-quote.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 
 /**

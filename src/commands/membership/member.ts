@@ -24,6 +24,7 @@ import {
   appliesCheck,
   checkReconfiguration,
 } from '../../client/operations/strict-reconfiguration.ts';
+import { surveyMembers } from '../../client/operations/survey.ts';
 import { parseEndpoint } from '../../client/routing/endpoint.ts';
 import {
   commandArguments,
@@ -37,7 +38,6 @@ import { rejectArguments } from '../line/errors.ts';
 import { readPort, TAKES } from '../line/flag-values.ts';
 import { findNodeId, parseAnyMemberId, parseMemberId } from '../line/member-ids.ts';
 import type { Flags } from '../line/settings.ts';
-import { surveyMembers } from '../line/survey.ts';
 import { drawRoundTrips, formatWarnings } from '../printers/placement-lines.ts';
 import type { MemberChanged } from '../printers/printer.ts';
 import { awaitVoters } from '../terminal/member-progress.ts';

@@ -7,7 +7,7 @@
 import { WatchError } from '../../../include/client.ts';
 import type { WatchEvent } from '../../../include/kvstore.ts';
 import { groupByRevision } from '../../base/group-events.ts';
-import { isUnavailable } from '../line/retry.ts';
+import { isUnavailable } from '../../base/retry-transient.ts';
 import { numberOf, ResponseTooLarge, type Revision, type Side, sizeOf } from './side.ts';
 
 /** The most memory for revisions that wait for the destination. */

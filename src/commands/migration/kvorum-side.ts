@@ -7,10 +7,10 @@ import { createSystemClock } from '../../base/clock.ts';
 import { hasCode } from '../../base/errors.ts';
 import { FIRST_KEY, keyAfter } from '../../base/key-prefix.ts';
 import { UnavailableError } from '../../base/retry.ts';
+import { atClientUrls, surveyNodes } from '../../client/operations/survey.ts';
 import { saveDatabase } from '../../etcd/store/export.ts';
 import { memberIdOf } from '../../gateway/calls/member-id.ts';
 import { whenAborted } from '../line/interrupts.ts';
-import { atClientUrls, surveyNodes } from '../line/survey.ts';
 import type { Side, Write } from './side.ts';
 
 /** Concurrent writes share one WAL fsync. Going beyond this many gains little. */

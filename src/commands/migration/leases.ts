@@ -8,7 +8,7 @@
 
 import { setTimeout as wait } from 'node:timers/promises';
 import { requestEach } from '../../base/request-each.ts';
-import { isUnavailable } from '../line/retry.ts';
+import { isUnavailable } from '../../base/retry-transient.ts';
 import type { SideLeases, Writer } from './side.ts';
 
 /** Interval between checks for leases that are due for renewal, in milliseconds. */

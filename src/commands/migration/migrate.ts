@@ -6,6 +6,7 @@
 import type { ArgumentsCamelCase, InferredOptionTypes } from 'yargs';
 import { ErrorCode } from '../../../include/rpc.ts';
 import { hasCode } from '../../base/errors.ts';
+import { quoteShellWord } from '../../base/shell-word.ts';
 import { rejectPositionals } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { type CommandContext, completeLogin, openInvocation } from '../line/context.ts';
@@ -19,7 +20,6 @@ import {
 } from '../line/interrupts.ts';
 import { inOneHistory } from '../line/one-history.ts';
 import { type Flags, readLogin, type Settings } from '../line/settings.ts';
-import { quoteShellWord } from '../line/shell-tokenizer.ts';
 import { readTls } from '../line/tls-flags.ts';
 import type { EtcdOptions } from './etcd-channel.ts';
 import type { Clusters, Outcome } from './runner.ts';

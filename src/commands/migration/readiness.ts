@@ -9,10 +9,10 @@ import { formatByteSize } from '../../base/byte-size.ts';
 import { messageOf } from '../../base/errors.ts';
 import { type HttpRequest, sendHttpRequest } from '../../base/http-client.ts';
 import { shownUrls } from '../../base/member-urls.ts';
+import { surveyMembers } from '../../client/operations/survey.ts';
 import { ClusterService } from '../../etcd/schema/cluster.ts';
 import type { Invocation } from '../line/context.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
-import { surveyMembers } from '../line/survey.ts';
 import { type EtcdChannel, EtcdMember, tlsFilesOf } from './etcd-channel.ts';
 import type { Task } from './task.ts';
 

@@ -1,7 +1,7 @@
 /** What every step of a migration shares: progress on stderr, retries and cancellation. */
 
+import { isUnavailable, retryTransient } from '../../base/retry-transient.ts';
 import { CommandError, exitCodeOf } from '../line/errors.ts';
-import { isUnavailable, retryTransient } from '../line/retry.ts';
 import { ProgressLine } from '../terminal/progress-line.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 

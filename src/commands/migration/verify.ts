@@ -1,8 +1,8 @@
 /** Downloads the images of both clusters and compares them. */
 
 import { formatByteSize } from '../../base/byte-size.ts';
+import { isUnavailable } from '../../base/retry-transient.ts';
 import { CommandError, ExitCode, exitCodeOf } from '../line/errors.ts';
-import { isUnavailable } from '../line/retry.ts';
 import {
   type Comparison,
   compareAuth,

@@ -1,7 +1,9 @@
 /** `kvorum cluster-health`: reports each member's health in the output format of etcdctl v2. */
 
 import { setTimeout as pause } from 'node:timers/promises';
+import { atClientUrls, surveyMembers } from '../../client/operations/survey.ts';
 import { memberIdOf } from '../../gateway/calls/member-id.ts';
+import { clientUrlsOf } from '../line/client-urls.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import {
   type CommandContext,
@@ -12,7 +14,6 @@ import {
 } from '../line/context.ts';
 import { ReportedFailure } from '../line/errors.ts';
 import { untilInterrupted } from '../line/interrupts.ts';
-import { atClientUrls, clientUrlsOf, surveyMembers } from '../line/survey.ts';
 import { hexId } from '../printers/printer.ts';
 import { checkHealth } from './endpoint.ts';
 

@@ -4,7 +4,9 @@ import { ALARM_KIND_NAMES } from '../../../include/kvstore.ts';
 import { MemberGoal } from '../../../include/node.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import { ignoreCode } from '../../base/errors.ts';
+import { atClientUrls, surveyMembers } from '../../client/operations/survey.ts';
 import { rejectPositionals } from '../line/arguments.ts';
+import { clientUrlsOf } from '../line/client-urls.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import {
   type CommandContext,
@@ -16,7 +18,6 @@ import { CommandError, ExitCode, ReportedFailure } from '../line/errors.ts';
 import { integerFlag, TAKES } from '../line/flag-values.ts';
 import { awaitTask } from '../line/long-task.ts';
 import type { Flags } from '../line/settings.ts';
-import { atClientUrls, clientUrlsOf, surveyMembers } from '../line/survey.ts';
 import type { EndpointHealth, EndpointStatus } from '../printers/printer.ts';
 
 /** Flags of `kvorum endpoint`. */

@@ -4,12 +4,12 @@ import type { Client } from '../../../include/client.ts';
 import { ignoreRequestError } from '../../base/errors.ts';
 import { backupViewOf } from '../../client/operations/backup-view.ts';
 import type { DiscoveredNode } from '../../client/operations/discovery.ts';
+import { surveyNodes } from '../../client/operations/survey.ts';
 import { rejectPositionals } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { openInvocation } from '../line/context.ts';
 import { ExitCode, ReportedFailure } from '../line/errors.ts';
 import { textFormat } from '../line/settings.ts';
-import { surveyNodes } from '../line/survey.ts';
 import { printClusterStatus } from '../printers/cluster-status.ts';
 
 export const command: Command = defineCommand({

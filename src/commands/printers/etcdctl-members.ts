@@ -2,9 +2,9 @@
 
 import type { Member, MembersReply } from '../../../include/client.ts';
 import { MemberGoal, type NodeId } from '../../../include/node.ts';
+import { goQuote } from '../../base/go-quote.ts';
 import { shownUrls } from '../../base/member-urls.ts';
 import { memberIdOf } from '../../gateway/calls/member-id.ts';
-import { goQuote } from './go-quote.ts';
 import {
   hexId,
   type MemberChanged,

@@ -8,8 +8,8 @@ import { NO_NODE } from '../../../include/node.ts';
 import type { ReplyHeader } from '../../../include/rpc.ts';
 import { listAlarms } from '../../base/alarms.ts';
 import { formatGoDuration } from '../../base/go-duration.ts';
+import { goQuote } from '../../base/go-quote.ts';
 import { shownUrls } from '../../base/member-urls.ts';
-import { goQuote } from './go-quote.ts';
 import {
   alarmText,
   eventName,

@@ -10,6 +10,7 @@ import type { KeyValue } from '../../../include/kvstore.ts';
 import { listAlarms } from '../../base/alarms.ts';
 import { formatByteSize } from '../../base/byte-size.ts';
 import { formatGoDuration } from '../../base/go-duration.ts';
+import { goQuote, hexString } from '../../base/go-quote.ts';
 import { formatEndpoint } from '../../client/routing/endpoint.ts';
 import { CLIENT_FORMS } from './client-printer.ts';
 import {
@@ -21,7 +22,6 @@ import {
   SNAPSHOT_HASH,
   SNAPSHOT_STATUS,
 } from './columns.ts';
-import { goQuote, hexString } from './go-quote.ts';
 import {
   alarmText,
   eventName,

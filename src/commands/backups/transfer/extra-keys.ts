@@ -5,8 +5,8 @@
 
 import { ErrorCode } from '../../../../include/errors.ts';
 import { hasCode, messageOf } from '../../../base/errors.ts';
+import { goQuote } from '../../../base/go-quote.ts';
 import { CommandError, ExitCode } from '../../line/errors.ts';
-import { goQuote } from '../../printers/go-quote.ts';
 import type { PlannedWrite } from './fit-quotas.ts';
 
 /** What a mirror does about extra keys. */

@@ -17,10 +17,10 @@ import { EventKind, type KeyValue, type WatchEvent } from '../../../../include/k
 import { hasCode, messageOf } from '../../../base/errors.ts';
 import { groupByRevision } from '../../../base/group-events.ts';
 import { hasPrefix, keyAfter } from '../../../base/key-prefix.ts';
+import { retryTransient } from '../../../base/retry-transient.ts';
 import { rangeRequest } from '../../../client/requests/key-requests.ts';
 import { CommandError, ExitCode, rejectArguments } from '../../line/errors.ts';
 import { inOneHistory } from '../../line/one-history.ts';
-import { retryTransient } from '../../line/retry.ts';
 import { type ExtraKeys, extraKeysError, findExtraKeys } from './extra-keys.ts';
 import { checkEndState, freeingSpace, type PlannedWrite, shrinking } from './fit-quotas.ts';
 import { patientPages } from './patient-pages.ts';

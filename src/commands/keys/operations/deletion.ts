@@ -3,12 +3,12 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { ArgumentsCamelCase, InferredOptionTypes } from 'yargs';
 import type { DeleteOptions } from '../../../../include/client.ts';
+import { goQuote } from '../../../base/go-quote.ts';
 import type { CommandContext } from '../../line/context.ts';
 import { rejectArguments } from '../../line/errors.ts';
 import { untilInterrupted } from '../../line/interrupts.ts';
 import { readKeySpan, SPAN_FLAGS } from '../../line/key-arguments.ts';
 import type { Flags } from '../../line/settings.ts';
-import { goQuote } from '../../printers/go-quote.ts';
 
 /** Flags of a delete operation. */
 export const DEL_FLAGS = {

@@ -4,10 +4,10 @@ import { WatchError, type Watcher } from '../../../../include/client.ts';
 import { ERRORS, ErrorCode } from '../../../../include/errors.ts';
 import type { WatchEvent } from '../../../../include/kvstore.ts';
 import { onAbort } from '../../../base/abort.ts';
+import { goQuote } from '../../../base/go-quote.ts';
 import { runForEvent } from '../../line/child-command.ts';
 import type { CommandContext, Invocation } from '../../line/context.ts';
 import { ExitCode, ReportedFailure } from '../../line/errors.ts';
-import { goQuote } from '../../printers/go-quote.ts';
 import { eventName } from '../../printers/printer.ts';
 
 /** How a watch ended: closed by the user, or cancelled by the server. */

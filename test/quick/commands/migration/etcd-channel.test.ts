@@ -6,7 +6,7 @@ import { createServer } from 'node:http2';
 import type { AddressInfo, Server } from 'node:net';
 import t, { type Test } from 'tap';
 import { GrpcCode } from '../../../../include/gateway.ts';
-import { isUnavailable } from '../../../../src/commands/line/retry.ts';
+import { isUnavailable } from '../../../../src/base/retry-transient.ts';
 import { EtcdChannel } from '../../../../src/commands/migration/etcd-channel.ts';
 import { createEtcdSide } from '../../../../src/commands/migration/etcd-side.ts';
 import { decode } from '../../../../src/etcd/protobuf/decode.ts';

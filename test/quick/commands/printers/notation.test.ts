@@ -4,7 +4,7 @@ import t from 'tap';
 import { formatByteSize } from '../../../../src/base/byte-size.ts';
 import { formatGoDuration, parseGoDuration } from '../../../../src/base/go-duration.ts';
 import { omitEmpty, printJson } from '../../../../src/base/go-json.ts';
-import { goQuote, hexString } from '../../../../src/commands/printers/go-quote.ts';
+import { goQuote, hexString } from '../../../../src/base/go-quote.ts';
 
 const quoted = [
   ['', '""'],

@@ -2,14 +2,9 @@
 
 import type { Client } from '../../../include/client.ts';
 import { KvorumError } from '../../../include/rpc.ts';
-import { parseMemberUrls, shownUrls } from '../../base/member-urls.ts';
-import {
-  type DiscoveredNode,
-  discoverNodes,
-  LOGIN_ERRORS,
-} from '../../client/operations/discovery.ts';
-import { formatEndpoint } from '../../client/routing/endpoint.ts';
-import type { Invocation } from './context.ts';
+import { parseMemberUrls } from '../../base/member-urls.ts';
+import { formatEndpoint } from '../routing/endpoint.ts';
+import { type DiscoveredNode, discoverNodes, LOGIN_ERRORS } from './discovery.ts';
 
 /**
  * Queries the status of the endpoints and of all members that they know.
@@ -52,19 +47,4 @@ export async function atClientUrls(
     if (url === undefined || isGiven(node)) return node;
     return { ...node, endpoint: formatEndpoint(url.address, url.port) };
   });
-}
-
-/**
- * Returns the client URLs of each member by node ID, as etcdctl uses them. A started member that
- * has none is reached at its native address.
- */
-export async function clientUrlsOf({ client, scheme }: Invocation): Promise<Map<number, string[]>> {
-  const { members } = await client.members({ serializable: true });
-  return new Map(
-    members.map((member) => {
-      const { clientUrls } = shownUrls(member, scheme);
-      const native = `${scheme}://${formatEndpoint(member.address, member.port)}`;
-      return [member.id, clientUrls.length > 0 || member.name === '' ? clientUrls : [native]];
-    }),
-  );
 }

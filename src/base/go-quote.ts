@@ -5,8 +5,8 @@
  * Source: strconv.Quote of the Go library.
  */
 
-import { bytesToText } from '../../base/byte-text.ts';
-import { escapeCharacter } from '../../base/printable.ts';
+import { bytesToText } from './byte-text.ts';
+import { escapeCharacter } from './printable.ts';
 
 /** Go prints only letters, marks, numbers, punctuation, symbols and the ASCII space. */
 const UNPRINTABLE = /[^\p{L}\p{M}\p{N}\p{P}\p{S} ]/gu;
