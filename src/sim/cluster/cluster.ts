@@ -8,9 +8,9 @@ import type { Random } from '../../base/random.ts';
 import type { MemberAddress } from '../../node/node.ts';
 import { parseNodesConf } from '../../node/peers/nodes-conf.ts';
 import { firstConfiguration } from '../../node/peers/roster.ts';
-import { knownTermAt, termAt } from '../../node/raft/log.ts';
 import { incarnationRecord, type Raft } from '../../node/raft/raft.ts';
 import { hasReadLease } from '../../node/raft/read-lease.ts';
+import { checkSnapshotNeeded } from '../checks/needless-snapshot.ts';
 import { SafetyChecker } from '../checks/safety.ts';
 import type { Host } from '../world/host.ts';
 import type { HostClock } from '../world/host-clock.ts';
@@ -202,19 +202,12 @@ export class SimCluster {
     }
   }
 
-  /** Checks that no snapshot goes to a member that the leader's log or WAL could have served. */
-  #checkSnapshotNeeded({ id, term, log, diskStartIndex }: Raft, to: NodeId): void {
-    const member = this.#all.get(to)?.node?.member.raft;
-    // A deposed leader cannot know what its successor has sent, and Appends repair no wrong entry.
-    if (member?.term !== term || member.isContradicted) return;
-    // An Append from the WAL must follow an entry whose hash the leader has.
-    const oldest = Math.min(log.startIndex, Math.max(diskStartIndex, log.firstSumIndex + 1));
-    const hasIt =
-      member.log.commitIndex >= oldest || termAt(member.log, oldest) === knownTermAt(log, oldest);
-    must(
-      !hasIt,
-      'a snapshot goes only to a member that the log cannot serve',
-      () => `${id} has all after entry ${oldest}, which ${to} has`,
+  #checkSnapshotNeeded(raft: Raft, to: NodeId): void {
+    const member = this.#all.get(to);
+    if (member?.node === undefined) return;
+    checkSnapshotNeeded(
+      { raft, rejections: this.#all.get(raft.id)!.rejections },
+      { raft: member.node.member.raft, rejections: member.rejections },
     );
   }
 

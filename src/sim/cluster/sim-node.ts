@@ -23,6 +23,7 @@ import { type Node, type NodeMachine, startNode } from '../../node/node.ts';
 import type { DataDirectory } from '../../node/start/data-directory.ts';
 import type { GroundTruth } from '../checks/ground-truth.ts';
 import { recordRevisions } from '../checks/ground-truth-watch.ts';
+import { type Rejections, recordRejections } from '../checks/needless-snapshot.ts';
 import type { SafetyChecker, TrackedProcess } from '../checks/safety.ts';
 import { createFaultDisk, type FaultDisk } from '../disk/fault-disk.ts';
 import { isInjected } from '../disk/injected-errors.ts';
@@ -128,6 +129,7 @@ export class SimNode {
   failsFlush = false;
   /** True if it will never run again, because it was removed or its machine is lost. */
   isGone = false;
+  readonly rejections: Rejections = { logs: new Map(), replies: new Map() };
   readonly disk: FaultDisk;
   readonly #home: MemoryLocation;
   readonly directory: SimDirectory;
@@ -281,7 +283,7 @@ export class SimNode {
   #attach(node: Node): TrackedProcess {
     const { safety, mutationHooks } = this.options;
     this.#tracked = safety.track(node.member.raft);
-    this.#traceMessages(node);
+    this.#observeMessages(node);
     mutationHooks.started?.(node);
     return this.#tracked;
   }
@@ -438,12 +440,13 @@ export class SimNode {
     return observed;
   }
 
-  #traceMessages({ member }: Node): void {
+  #observeMessages({ member }: Node): void {
     const { world, host } = this.options;
     const receive = member.receive.bind(member);
     member.receive = (message) => {
       world.trace.line(host.name, () => formatMessage(message));
       receive(message);
+      recordRejections(this.rejections, member.raft, message);
     };
   }
 

@@ -48,6 +48,16 @@ export const MUTATIONS: ReadonlyMap<string, MutationHooks> = new Map<string, Mut
     },
   ],
   [
+    'a leader takes every rejection for an empty log, and sends a snapshot',
+    {
+      started: ({ member }) => {
+        onReceive(member, (message) =>
+          message.reject && message.context === 0 ? { ...message, rejectHint: 0 } : message,
+        );
+      },
+    },
+  ],
+  [
     'a member votes twice in a term',
     {
       settled: ({ member: { raft } }) => {
