@@ -27,7 +27,13 @@ export const HELLO_MAGIC = 0x4b56_524d;
  */
 export const PROTOCOL_VERSION = 13;
 
-/** The oldest supported protocol version. */
+/**
+ * The oldest protocol version that the other side of a connection may have: that of the previous
+ * release. A leader raises a lower cluster version to it (src/node/peers/versions.ts).
+ */
+export const WIRE_VERSION_MIN = 12;
+
+/** The cluster version of a store in which no leader has recorded one. */
 export const PROTOCOL_VERSION_MIN = 1;
 
 /** Bytes of the length field. */

@@ -4,7 +4,8 @@
  * Byte tables: docs/internals/protocol.md#handshake, #control-frames.
  */
 
-import { ANCESTORS_MAX, NO_NODE } from '../../../include/node.ts';
+import { ANCESTORS_MAX, NO_NODE, type NodeId } from '../../../include/node.ts';
+import { releaseOf } from '../../../include/release.ts';
 import {
   ConnectionRole,
   ERROR_TEXT_BYTES_MAX,
@@ -15,9 +16,9 @@ import {
   type Hello,
   KvorumError,
   type Lineage,
-  PROTOCOL_VERSION_MIN,
+  PROTOCOL_VERSION,
   type Redirect,
-  supports,
+  WIRE_VERSION_MIN,
 } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
 import { type BodyReader, malformed } from '../frames/body-reader.ts';
@@ -65,8 +66,7 @@ export function writeHello(writer: FrameWriter, hello: Hello): void {
 }
 
 /**
- * Reads the body of a HELLO frame. It checks the magic number and version first, because another
- * version may lay out the other fields differently.
+ * Reads the body of a HELLO frame. The fields up to the target id are the same in every version.
  *
  * @throws KvorumError HelloExpected, VersionMismatch, FrameMalformed
  */
@@ -80,22 +80,30 @@ function readHello(body: BodyReader): Hello {
     );
   }
   const version = body.u16('version');
-  if (version < PROTOCOL_VERSION_MIN) {
-    const remedy = 'use a newer release';
-    const text = `protocol version ${version} is below ${PROTOCOL_VERSION_MIN}: ${remedy}`;
-    throw new KvorumError(ErrorCode.VersionMismatch, text);
-  }
   const role = body.choice('role', ROLE_MAX) as ConnectionRole;
   const clusterId = body.id64('cluster id');
   const nodeId = body.nodeOrNone('node id');
   const targetId = body.nodeOrNone('target id');
+  if (version < WIRE_VERSION_MIN) throw tooOld(version, nodeId);
   const hello = { version, role, clusterId, nodeId, targetId };
-  const mayIntroduce = role === ConnectionRole.Peer && supports(version, 'incarnations');
-  const introduction = mayIntroduce && body.leftBytes > 0 ? readIntroduction(body) : undefined;
+  if (body.leftBytes === 0) return hello;
+  if (role === ConnectionRole.Peer) return { ...hello, introduction: readIntroduction(body) };
   const isToClient = role === ConnectionRole.Client && nodeId !== NO_NODE;
-  const hasLineage = isToClient && supports(version, 'standing') && body.leftBytes > 0;
-  const lineage = hasLineage ? LINEAGE.read(body) : undefined;
-  return { ...hello, ...(introduction && { introduction }), ...(lineage && { lineage }) };
+  return isToClient ? { ...hello, lineage: LINEAGE.read(body) } : hello;
+}
+
+/** Creates the error for the HELLO of an unsupported release. A client sends NO_NODE. */
+function tooOld(version: number, nodeId: NodeId): KvorumError {
+  const oldest = releaseOf(WIRE_VERSION_MIN).name;
+  const current = releaseOf(PROTOCOL_VERSION).name;
+  const rule = `but kvorum ${current} requires ${WIRE_VERSION_MIN} (release ${oldest}) or later`;
+  const text =
+    nodeId === NO_NODE
+      ? `this client uses protocol version ${version}, ${rule}: upgrade the client; ` +
+        `if it implements the protocol itself, send version ${PROTOCOL_VERSION} in HELLO`
+      : `node ${nodeId} uses protocol version ${version} (release ${releaseOf(version).name}), ` +
+        `${rule}: stop all members of its cluster, upgrade them, and start them again`;
+  return new KvorumError(ErrorCode.VersionMismatch, text);
 }
 
 /**

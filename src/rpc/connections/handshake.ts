@@ -12,7 +12,7 @@ import {
   FrameType,
   type Hello,
   KvorumError,
-  PROTOCOL_VERSION_MIN,
+  WIRE_VERSION_MIN,
 } from '../../../include/rpc.ts';
 import { decodeHello } from '../codecs/connection.ts';
 
@@ -42,7 +42,7 @@ export function checkIncomingHello(
   clusterId: bigint,
   nodeId: NodeId,
   wasRemoved: (nodeId: NodeId) => boolean,
-  clusterVersion: number = PROTOCOL_VERSION_MIN,
+  clusterVersion: number = WIRE_VERSION_MIN,
 ): void {
   const isClient = makesRequests(hello);
   if (hello.clusterId !== clusterId && !(isClient && hello.clusterId === 0n)) {
@@ -80,7 +80,7 @@ export function checkHelloResponse(
   sent: Hello,
   received: Hello,
   remote: string,
-  versionMin: number = PROTOCOL_VERSION_MIN,
+  versionMin: number = WIRE_VERSION_MIN,
 ): void {
   if (sent.clusterId !== 0n && received.clusterId !== sent.clusterId) {
     const reason = `${remote} belongs to another cluster: compare nodes.conf on both nodes`;

@@ -7,7 +7,6 @@ import {
   FrameType,
   KvorumError,
   PROTOCOL_VERSION,
-  PROTOCOL_VERSION_MIN,
 } from '../../../../include/rpc.ts';
 import { createRandom } from '../../../../src/base/random.ts';
 import {
@@ -73,15 +72,12 @@ for (const { name, type, draw, write, decode, isCutRefused } of SAMPLES) {
   }
 }
 
-t.test('the magic and version of a HELLO are checked before its other fields', async (t) => {
+t.test('the magic of a HELLO is checked first, and a newer version is accepted', async (t) => {
   const hello = CLIENT_HELLO;
   const { body } = frameOf((writer) => writeHello(writer, hello));
   const foreign = Buffer.from(body);
   foreign[0] = 0;
   t.throws(() => decodeHello(foreign, 0, 4), { code: ErrorCode.HelloExpected });
-  const older = Buffer.from(body);
-  older.writeUInt16BE(PROTOCOL_VERSION_MIN - 1, 4);
-  t.throws(() => decodeHello(older, 0, 6), { code: ErrorCode.VersionMismatch });
   const newer = Buffer.from(body);
   newer.writeUInt16BE(PROTOCOL_VERSION + 1, 4);
   t.match(decodeHello(newer, 0, newer.length), { version: PROTOCOL_VERSION + 1 });

@@ -82,7 +82,6 @@ function send(
     signal?: AbortSignal;
     peerId?: number;
     openStream?: OpenStream;
-    protocolVersion?: number;
   } = {},
 ): Promise<SnapshotTotals> {
   const clock = options.clock ?? new ManualClock();
@@ -97,7 +96,6 @@ function send(
       flushQueue: new FlushQueue(clock),
       meta: META,
       sizes: SIZES,
-      protocolVersion: options.protocolVersion,
       nextChunk: next,
       ...(options.openStream === undefined ? {} : { openStream: options.openStream }),
     },
@@ -126,11 +124,9 @@ t.test('a snapshot arrives as it was sent, whatever the size of its chunks', asy
   t.strictSame(received.failures, []);
 });
 
-t.test('the sizes of the tables are sent since version 12', async (t) => {
+t.test('the sizes of the tables are sent', async (t) => {
   const sizes = [];
   const { server } = await startReceiver(t, { onSizes: (each) => void sizes.push(each) });
-  await send(server.port, listOf([]), { protocolVersion: 11 });
-  t.strictSame(sizes, []);
   await send(server.port, listOf([]));
   t.strictSame(sizes, [SIZES]);
 });
