@@ -2,23 +2,22 @@
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { PassThrough } from 'node:stream';
 import t, { type Test } from 'tap';
 import type { OperatorClient } from '../../include/client.ts';
 import { CopyAction, DowngradeAction, EventKind } from '../../include/kvstore.ts';
 import { ErrorCode } from '../../include/rpc.ts';
+import { createSystemClock } from '../../src/base/clock.ts';
 import { createRandom } from '../../src/base/random.ts';
 import { UnavailableError } from '../../src/base/retry.ts';
-import { CopyWriter, claimCopy } from '../../src/commands/migration/copy.ts';
-import { createKvorumSide } from '../../src/commands/migration/kvorum-side.ts';
-import { Migration, WATCH_BACKLOG_MAX } from '../../src/commands/migration/migration.ts';
-import type { Side } from '../../src/commands/migration/side.ts';
-import { Task } from '../../src/commands/migration/task.ts';
-import { createTerminal } from '../../src/commands/terminal/terminal.ts';
 import { AuthService } from '../../src/etcd/schema/auth.ts';
 import { KVService } from '../../src/etcd/schema/kv.ts';
 import { LeaseService } from '../../src/etcd/schema/lease.ts';
 import { MaintenanceService } from '../../src/etcd/schema/maintenance.ts';
+import { CopyWriter, claimCopy } from '../../src/migration/copy.ts';
+import { createKvorumSide } from '../../src/migration/kvorum-side.ts';
+import { Migration, WATCH_BACKLOG_MAX } from '../../src/migration/migration.ts';
+import type { Side } from '../../src/migration/side.ts';
+import { Task } from '../../src/migration/task.ts';
 import { Child } from '../support/child.ts';
 import { createCluster, runCommand } from '../support/cluster/processes.ts';
 import { connectEtcd, put, remove } from '../support/conformance/etcd-writes.ts';
@@ -229,9 +228,8 @@ t.test('a compacted deletion of keys that the copy never had spares its others',
 
 /** Returns a migration from `source` to a copy. */
 async function migrationOf(t: Test, source: Side, client: OperatorClient): Promise<Migration> {
-  const sink = new PassThrough().resume();
-  const streams = { input: new PassThrough(), output: sink, errorOutput: sink };
-  const task = new Task(createTerminal(streams, {}), new AbortController().signal, true);
+  const observer = { progressPauseMs: 0, onProgress: () => {}, onMessage: () => {} };
+  const task = new Task(createSystemClock(), observer, new AbortController().signal, true);
   t.teardown(() => task.stop());
   const copy = new CopyWriter(client, (await claimCopy(client, CopyAction.Claim))!);
   return new Migration(task, source, createKvorumSide(client), copy);

@@ -3,8 +3,8 @@
 import { randomBytes } from 'node:crypto';
 import { readdirSync } from 'node:fs';
 import t, { type Test } from 'tap';
-import { createEtcdSide } from '../../src/commands/migration/etcd-side.ts';
 import { MaintenanceService } from '../../src/etcd/schema/maintenance.ts';
+import { createEtcdSide } from '../../src/migration/etcd-side.ts';
 import { type ApiServer, startApiServer } from '../support/conformance/api-server.ts';
 import { put } from '../support/conformance/etcd-writes.ts';
 import { lostOf, startWriter, storedBelow } from '../support/migration/ledger.ts';

@@ -5,12 +5,23 @@
 
 import type { ArgumentsCamelCase, InferredOptionTypes } from 'yargs';
 import { ErrorCode } from '../../../include/rpc.ts';
+import { createSystemClock } from '../../base/clock.ts';
 import { hasCode } from '../../base/errors.ts';
 import { quoteShellWord } from '../../base/shell-word.ts';
+import { cannotFollow, MigrationError } from '../../migration/errors.ts';
+import type { EtcdOptions } from '../../migration/etcd-channel.ts';
+import type { Clusters, Outcome } from '../../migration/runner.ts';
+import type { Observer } from '../../migration/task.ts';
 import { rejectPositionals } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { type CommandContext, completeLogin, openInvocation } from '../line/context.ts';
-import { CommandError, ExitCode, ReportedFailure, rejectArguments } from '../line/errors.ts';
+import {
+  CommandError,
+  ExitCode,
+  exitCodeOf,
+  ReportedFailure,
+  rejectArguments,
+} from '../line/errors.ts';
 import { TAKES } from '../line/flag-values.ts';
 import {
   EXIT_INTERRUPTED,
@@ -21,9 +32,7 @@ import {
 import { inOneHistory } from '../line/one-history.ts';
 import { type Flags, readLogin, type Settings } from '../line/settings.ts';
 import { readTls } from '../line/tls-flags.ts';
-import type { EtcdOptions } from './etcd-channel.ts';
-import type { Clusters, Outcome } from './runner.ts';
-import { cannotFollow } from './side.ts';
+import { ProgressLine } from '../terminal/progress-line.ts';
 
 const MIGRATE_FLAGS = {
   from: {
@@ -76,6 +85,10 @@ clients, and refuses a cutover to a copy that is nearly full.
 Only --cutover and --abort change the source. If a cutover fails or is killed, run it again to \
 finish it, or give it up with --abort.`;
 
+/** Milliseconds between progress lines of one step: on a TTY, and otherwise. */
+const DRAW_MS = 100;
+const REPORT_MS = 30_000;
+
 /** The flags that each select another procedure than following the source. */
 const MODES = ['cutover', 'abort', 'verify', 'until-equal'] as const;
 
@@ -107,16 +120,20 @@ export const command: Command = defineCommand({
       rejectArguments('migrate needs exactly one of --from and --to');
     }
     checkModes(argv);
-    const kvorum = await openInvocation(context, argv, undefined, 'history');
-    const { EtcdChannel } = await import('./etcd-channel.ts');
-    const { Divergence } = await import('./verify.ts');
-    const channel = new EtcdChannel(await readEtcdOptions(context, kvorum.settings, argv, given));
+    const { client, scheme, settings } = await openInvocation(context, argv, undefined, 'history');
+    const { EtcdChannel, tlsFilesOf } = await import('../../migration/etcd-channel.ts');
+    const { Divergence } = await import('../../migration/verify.ts');
+    const options = await readEtcdOptions(context, settings, argv, given);
+    const channel = new EtcdChannel(options, createSystemClock());
     try {
+      const kvorum = { client, scheme, files: tlsFilesOf(settings.tls) };
       const clusters = { kvorum, channel, isFromEtcd: from !== undefined };
       const { text, problem } = await migrate(context, argv, clusters);
       context.terminal.write(`${text}\n`);
       if (problem !== undefined) throw new CommandError(ExitCode.Error, problem);
     } catch (error) {
+      if (error instanceof MigrationError)
+        throw new CommandError(exitCodeOf(error.cause), error.message);
       if (!(error instanceof Divergence)) throw error;
       context.terminal.write(error.message);
       throw cannotFollow('the destination differs from the source');
@@ -140,10 +157,14 @@ function checkModes(argv: Argv): void {
 function migrate(context: CommandContext, argv: Argv, clusters: Clusters): Promise<Outcome> {
   const run = (finish: AbortSignal, outer: AbortSignal): Promise<Outcome> =>
     inOneHistory(clusters.kvorum.client, outer, async (signal) => {
-      const { abortCutover, compareOnly, cutOver, follow } = await import('./runner.ts');
-      const { Task } = await import('./task.ts');
-      const { refuseUnwritable } = await import('./readiness.ts');
-      const task = new Task(context.terminal, signal, argv.verify === true || argv.abort === true);
+      const { abortCutover, compareOnly, cutOver, follow } = await import(
+        '../../migration/runner.ts'
+      );
+      const { Task } = await import('../../migration/task.ts');
+      const { refuseUnwritable } = await import('../../migration/readiness.ts');
+      const line = new ProgressLine(context.terminal);
+      const isBrief = argv.verify === true || argv.abort === true;
+      const task = new Task(createSystemClock(), observerOf(context, line), signal, isBrief);
       try {
         if (argv.verify) return await compareOnly(task, clusters);
         if (argv.abort) return await abortCutover(task, clusters);
@@ -153,10 +174,11 @@ function migrate(context: CommandContext, argv: Argv, clusters: Clusters): Promi
         return await cutOver(task, clusters, { abortCommand, discardsV2Keys });
       } catch (error) {
         // A full kvorum has rejected a replay before the check could name the quota to set.
-        if (hasCode(error, ErrorCode.NoSpace)) await refuseUnwritable(task, clusters.kvorum);
+        if (hasCode(error, ErrorCode.NoSpace)) await refuseUnwritable(task, clusters.kvorum.client);
         throw error;
       } finally {
         task.stop();
+        line.clear();
       }
     });
   if (MODES.some((name) => argv[name]))
@@ -175,6 +197,17 @@ function migrate(context: CommandContext, argv: Argv, clusters: Clusters): Promi
       stop();
     }
   });
+}
+
+function observerOf({ terminal }: CommandContext, line: ProgressLine): Observer {
+  return {
+    progressPauseMs: line.isTty ? DRAW_MS : REPORT_MS,
+    onProgress: (text) => line.show(text),
+    onMessage: (text) => {
+      line.clear();
+      terminal.writeError(`${text}\n`);
+    },
+  };
 }
 
 /** Returns the command that gives a cutover up. It prompts for passwords, so no log has them. */
@@ -211,7 +244,7 @@ async function readEtcdOptions(
       `"${endpoints}": expected host:port endpoints, either all with TLS or all without`,
     );
   }
-  const { tlsFilesOf } = await import('./etcd-channel.ts');
+  const { tlsFilesOf } = await import('../../migration/etcd-channel.ts');
   return {
     origins,
     ...(login === undefined ? {} : { login: { ...login, password: login.password ?? '' } }),

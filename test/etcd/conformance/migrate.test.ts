@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import type { Client } from '../../../include/client.ts';
 import { FIRST_KEY } from '../../../src/base/key-prefix.ts';
-import type { Side } from '../../../src/commands/migration/side.ts';
+import type { Side } from '../../../src/migration/side.ts';
 import { createCluster, type ProcessCluster, runCommand } from '../../support/cluster/processes.ts';
 import { startCommand } from '../../support/commands/fake-terminal.ts';
 import { connectEtcd, put, remove } from '../../support/conformance/etcd-writes.ts';

@@ -1,13 +1,17 @@
 /** Writes to a real etcd, through the client of `kvorum migrate`. */
 
 import type { Test } from 'tap';
-import { EtcdChannel, type EtcdOptions } from '../../../src/commands/migration/etcd-channel.ts';
-import { createEtcdSide } from '../../../src/commands/migration/etcd-side.ts';
-import type { Write } from '../../../src/commands/migration/side.ts';
+import { createSystemClock } from '../../../src/base/clock.ts';
+import { EtcdChannel, type EtcdOptions } from '../../../src/migration/etcd-channel.ts';
+import { createEtcdSide } from '../../../src/migration/etcd-side.ts';
+import type { Write } from '../../../src/migration/side.ts';
 
 /** Connects to an etcd until the test ends. */
 export function connectEtcd(t: Test, endpoint: string, more: Partial<EtcdOptions> = {}) {
-  const channel = new EtcdChannel({ origins: [`http://${endpoint}`], ...more });
+  const channel = new EtcdChannel(
+    { origins: [`http://${endpoint}`], ...more },
+    createSystemClock(),
+  );
   t.teardown(() => channel.close());
   return { ...createEtcdSide(channel), channel };
 }

@@ -1,8 +1,8 @@
 /** Writes in a loop, and records what was acknowledged. */
 
 import type { Test } from 'tap';
-import type { EtcdChannel } from '../../../src/commands/migration/etcd-channel.ts';
 import { KVService } from '../../../src/etcd/schema/kv.ts';
+import type { EtcdChannel } from '../../../src/migration/etcd-channel.ts';
 import { nextPoll, until } from '../wait.ts';
 
 /** @param write returns `name@revision`, and rejects unless the write was acknowledged */

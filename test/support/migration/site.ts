@@ -9,9 +9,10 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { basename, join } from 'node:path';
 import type { Test } from 'tap';
-import { EtcdChannel } from '../../../src/commands/migration/etcd-channel.ts';
+import { createSystemClock } from '../../../src/base/clock.ts';
 import { KVService } from '../../../src/etcd/schema/kv.ts';
 import { MaintenanceService } from '../../../src/etcd/schema/maintenance.ts';
+import { EtcdChannel } from '../../../src/migration/etcd-channel.ts';
 import { createAuthority, issueCertificate } from '../../../src/tls/certificates/issue.ts';
 import { Child } from '../child.ts';
 import { freePorts } from '../free-ports.ts';
@@ -112,7 +113,10 @@ export class Site {
 
   /** Connects to a unit's client ports as root. */
   channel(unit: Unit, hosts = HOSTS): EtcdChannel {
-    const channel = new EtcdChannel({ origins: this.urls(unit, hosts), files: this.files() });
+    const channel = new EtcdChannel(
+      { origins: this.urls(unit, hosts), files: this.files() },
+      createSystemClock(),
+    );
     this.#owner.teardown(() => channel.close());
     return channel;
   }

@@ -1,11 +1,11 @@
 /** A copy catches up over compacted revisions, whatever the source has kept of them. */
 
 import t from 'tap';
-import { EventKind, type WatchEvent } from '../../../../include/kvstore.ts';
-import { AssertionError } from '../../../../src/base/assert.ts';
-import { createRandom } from '../../../../src/base/random.ts';
-import { missedRevisions } from '../../../../src/commands/migration/missed-revisions.ts';
-import { numberOf, type Revision } from '../../../../src/commands/migration/side.ts';
+import { EventKind, type WatchEvent } from '../../../include/kvstore.ts';
+import { AssertionError } from '../../../src/base/assert.ts';
+import { createRandom } from '../../../src/base/random.ts';
+import { missedRevisions } from '../../../src/migration/missed-revisions.ts';
+import { numberOf, type Revision } from '../../../src/migration/side.ts';
 
 const AFTER = 3;
 

@@ -5,14 +5,15 @@ import { createServer as createHttpServer } from 'node:http';
 import { createServer } from 'node:http2';
 import type { AddressInfo, Server } from 'node:net';
 import t, { type Test } from 'tap';
-import { GrpcCode } from '../../../../include/gateway.ts';
-import { isUnavailable } from '../../../../src/base/retry-transient.ts';
-import { EtcdChannel } from '../../../../src/commands/migration/etcd-channel.ts';
-import { createEtcdSide } from '../../../../src/commands/migration/etcd-side.ts';
-import { decode } from '../../../../src/etcd/protobuf/decode.ts';
-import { WatchRequest } from '../../../../src/etcd/schema/watch.ts';
-import { HEAD_BYTES } from '../../../../src/gateway/grpc/message-reader.ts';
-import { freePorts } from '../../../support/free-ports.ts';
+import { GrpcCode } from '../../../include/gateway.ts';
+import { createSystemClock } from '../../../src/base/clock.ts';
+import { isUnavailable } from '../../../src/base/retry-transient.ts';
+import { decode } from '../../../src/etcd/protobuf/decode.ts';
+import { WatchRequest } from '../../../src/etcd/schema/watch.ts';
+import { HEAD_BYTES } from '../../../src/gateway/grpc/message-reader.ts';
+import { EtcdChannel } from '../../../src/migration/etcd-channel.ts';
+import { createEtcdSide } from '../../../src/migration/etcd-side.ts';
+import { freePorts } from '../../support/free-ports.ts';
 
 async function listen(t: Test, server: Server): Promise<string> {
   await once(server.listen(0, '127.0.0.1'), 'listening');
@@ -37,7 +38,7 @@ function startMember(t: Test, role: 'voter' | 'learner', requests: Buffer[] = []
 
 /** Reads from these addresses, a minute after the start, and returns the first lasting result. */
 async function outcomeOf(t: Test, origins: readonly string[]): Promise<string> {
-  const channel = new EtcdChannel({ origins });
+  const channel = new EtcdChannel({ origins }, createSystemClock());
   t.teardown(() => channel.close());
   const laterMs = performance.now() + 60_000;
   t.capture(performance, 'now', () => laterMs);
@@ -76,7 +77,10 @@ t.test('addresses that can never work end with the remedy', async (t) => {
 
 t.test('a watch asks for no fragments', async (t) => {
   const requests: Buffer[] = [];
-  const channel = new EtcdChannel({ origins: [await startMember(t, 'voter', requests)] });
+  const channel = new EtcdChannel(
+    { origins: [await startMember(t, 'voter', requests)] },
+    createSystemClock(),
+  );
   t.teardown(() => channel.close());
   await Array.fromAsync(createEtcdSide(channel).changes(5, new AbortController().signal));
   const { create_request } = decode(WatchRequest, requests[0]!, HEAD_BYTES, requests[0]!.length);

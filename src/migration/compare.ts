@@ -9,11 +9,11 @@
 
 import { createHash } from 'node:crypto';
 import { setImmediate as nextIteration } from 'node:timers/promises';
-import type { KeyValue } from '../../../include/kvstore.ts';
-import { assert } from '../../base/assert.ts';
-import { goQuote } from '../../base/go-quote.ts';
-import { readMeta, readRoles, readUsers } from '../../etcd/database/database.ts';
-import { PairSorter } from '../../etcd/store/pair-sorter.ts';
+import type { KeyValue } from '../../include/kvstore.ts';
+import { assert } from '../base/assert.ts';
+import { goQuote } from '../base/go-quote.ts';
+import { readMeta, readRoles, readUsers } from '../etcd/database/database.ts';
+import { PairSorter } from '../etcd/store/pair-sorter.ts';
 import type { Image } from './image.ts';
 import { explainFileError, temporaryPath } from './temporary-files.ts';
 

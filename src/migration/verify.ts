@@ -1,8 +1,7 @@
 /** Downloads the images of both clusters and compares them. */
 
-import { formatByteSize } from '../../base/byte-size.ts';
-import { isUnavailable } from '../../base/retry-transient.ts';
-import { CommandError, ExitCode, exitCodeOf } from '../line/errors.ts';
+import { formatByteSize } from '../base/byte-size.ts';
+import { isUnavailable } from '../base/retry-transient.ts';
 import {
   type Comparison,
   compareAuth,
@@ -10,8 +9,9 @@ import {
   compareLeases,
   DIFFERENCES_MAX,
 } from './compare.ts';
+import { cannotFollow, MigrationError } from './errors.ts';
 import { Image } from './image.ts';
-import { cannotFollow, type Side } from './side.ts';
+import type { Side } from './side.ts';
 import type { ClusterName, Task } from './task.ts';
 
 /** A revision at which both clusters are equal. */
@@ -41,7 +41,7 @@ export async function withImage<T>(
       // If this request has harmed a member, it must not reach the next one.
       const what = `the snapshot of the source failed: ${error.message}`;
       const remedy = 'check that member, and run migrate again';
-      throw new CommandError(exitCodeOf(error), `${what}: ${remedy}`);
+      throw new MigrationError(`${what}: ${remedy}`, { cause: error });
     });
   });
   return use(image).finally(() => image.close());
@@ -50,7 +50,7 @@ export async function withImage<T>(
 /**
  * Compares two images at the destination's revision.
  *
- * @throws Divergence, CommandError
+ * @throws Divergence, MigrationError
  */
 export async function compareImages(
   task: Task,
@@ -85,7 +85,7 @@ export function verify(
       const { revision } = destinationImage;
       if (sourceImage.compactRevision > revision) {
         const what = `the source has compacted revision ${revision}, at which the destination is`;
-        throw new CommandError(ExitCode.Error, `${what}: use --until-equal to catch up first`);
+        throw new MigrationError(`${what}: use --until-equal to catch up first`);
       }
       const scope = { coversLeases: false, isCopy };
       const { keyCount } = await compareImages(task, sourceImage, destinationImage, scope);

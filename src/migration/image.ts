@@ -7,13 +7,13 @@
 
 import { closeSync, openSync, unlinkSync, writeFileSync } from 'node:fs';
 import { setImmediate as nextIteration } from 'node:timers/promises';
-import type { ByteSource } from '../../../include/etcd-files.ts';
-import { EventKind, type WatchEvent } from '../../../include/kvstore.ts';
-import { assert } from '../../base/assert.ts';
-import { BoltReader } from '../../etcd/bbolt/reader.ts';
-import { checkStorageVersion, readLeases, readMeta } from '../../etcd/database/database.ts';
-import { RevisionReader } from '../../etcd/database/revisions.ts';
-import { createSource } from '../../etcd/file-source.ts';
+import type { ByteSource } from '../../include/etcd-files.ts';
+import { EventKind, type WatchEvent } from '../../include/kvstore.ts';
+import { assert } from '../base/assert.ts';
+import { BoltReader } from '../etcd/bbolt/reader.ts';
+import { checkStorageVersion, readLeases, readMeta } from '../etcd/database/database.ts';
+import { RevisionReader } from '../etcd/database/revisions.ts';
+import { createSource } from '../etcd/file-source.ts';
 import { type Side, sizeOf } from './side.ts';
 import { explainFileError, temporaryPath } from './temporary-files.ts';
 

@@ -6,7 +6,7 @@
 import { randomUUID } from 'node:crypto';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { CommandError, ExitCode } from '../line/errors.ts';
+import { MigrationError } from './errors.ts';
 
 /** Returns an unused path for a temporary file. */
 export function temporaryPath(): string {
@@ -18,5 +18,5 @@ export function explainFileError(error: unknown): unknown {
   if (!(error instanceof Error && 'syscall' in error)) return error;
   const what = `cannot keep temporary files in ${tmpdir()}: ${error.message}`;
   const remedy = 'set TMPDIR to a directory with five times the size of a snapshot free';
-  return new CommandError(ExitCode.Error, `${what}: ${remedy}`);
+  return new MigrationError(`${what}: ${remedy}`);
 }

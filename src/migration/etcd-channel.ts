@@ -8,21 +8,21 @@
 
 import { type ClientHttp2Session, connect, type IncomingHttpHeaders } from 'node:http2';
 import { unescape as decodePercent } from 'node:querystring';
-import { GrpcCode } from '../../../include/gateway.ts';
-import type { TlsFiles } from '../../../include/server.ts';
-import type { TlsClientSettings } from '../../../include/tls.ts';
-import { onAbort } from '../../base/abort.ts';
-import { messageOf } from '../../base/errors.ts';
-import { tlsOptionsOf, unavailableError } from '../../base/http-client.ts';
-import { decode } from '../../etcd/protobuf/decode.ts';
-import { encode } from '../../etcd/protobuf/encode.ts';
-import type { Method } from '../../etcd/protobuf/schema.ts';
-import { AuthService } from '../../etcd/schema/auth.ts';
-import { MaintenanceService } from '../../etcd/schema/maintenance.ts';
-import { RpcError } from '../../gateway/calls/call.ts';
-import { HEAD_BYTES, MessageReader } from '../../gateway/grpc/message-reader.ts';
-import { CommandError, ExitCode } from '../line/errors.ts';
-import { ResponseTooLarge } from './side.ts';
+import { GrpcCode } from '../../include/gateway.ts';
+import type { TlsFiles } from '../../include/server.ts';
+import type { TlsClientSettings } from '../../include/tls.ts';
+import { onAbort } from '../base/abort.ts';
+import type { Clock } from '../base/clock.ts';
+import { messageOf } from '../base/errors.ts';
+import { tlsOptionsOf, unavailableError } from '../base/http-client.ts';
+import { decode } from '../etcd/protobuf/decode.ts';
+import { encode } from '../etcd/protobuf/encode.ts';
+import type { Method } from '../etcd/protobuf/schema.ts';
+import { AuthService } from '../etcd/schema/auth.ts';
+import { MaintenanceService } from '../etcd/schema/maintenance.ts';
+import { RpcError } from '../gateway/calls/call.ts';
+import { HEAD_BYTES, MessageReader } from '../gateway/grpc/message-reader.ts';
+import { MigrationError, ResponseTooLarge } from './errors.ts';
 
 /** Milliseconds without a response after which a call fails. etcd itself gives up after 7 s. */
 const SILENCE_MS_MAX = 15_000;
@@ -86,11 +86,11 @@ export type OpenCall = {
 };
 
 /** etcd has rejected a call, and would do so again. */
-export class EtcdRejection extends CommandError {
+export class EtcdRejection extends MigrationError {
   readonly status: number;
 
   constructor(status: number, message: string) {
-    super(ExitCode.Error, message);
+    super(message);
     this.status = status;
   }
 }
@@ -108,12 +108,15 @@ export class EtcdChannel {
   readonly options: EtcdOptions;
   #member: EtcdMember | undefined;
   #dialCount = 0;
-  readonly #createdMs: number = performance.now();
+  readonly #clock: Clock;
+  readonly #createdMs: number;
   #hasWorked = false;
   /** The last failure of each address that was not merely down. */
   readonly #unusable: Map<string, string> = new Map();
 
-  constructor(options: EtcdOptions) {
+  constructor(options: EtcdOptions, clock: Clock) {
+    this.#clock = clock;
+    this.#createdMs = clock.nowMs();
     this.options = options;
   }
 
@@ -136,10 +139,10 @@ export class EtcdChannel {
     this.#hasWorked ||= member.hasWorked;
     if (member.whyUnusable === undefined) this.#unusable.delete(member.origin);
     else this.#unusable.set(member.origin, member.whyUnusable);
-    if (this.#hasWorked || performance.now() - this.#createdMs < UNUSABLE_MS_MAX) return;
+    if (this.#hasWorked || this.#clock.nowMs() - this.#createdMs < UNUSABLE_MS_MAX) return;
     if (!this.options.origins.every((origin) => this.#unusable.has(origin))) return;
     const failures = [...this.#unusable].map(([origin, why]) => `${origin} (${why})`).join(', ');
-    throw new CommandError(ExitCode.Error, `cannot use etcd at ${failures}: ${ADDRESS_REMEDY}`);
+    throw new MigrationError(`cannot use etcd at ${failures}: ${ADDRESS_REMEDY}`);
   }
 }
 

@@ -11,17 +11,17 @@
  * snapshot. Anything that a cluster or its other clients can cause is an error, never an assertion.
  */
 
-import { EventKind } from '../../../include/kvstore.ts';
-import { assert } from '../../base/assert.ts';
-import { CommandError, ExitCode } from '../line/errors.ts';
+import { EventKind } from '../../include/kvstore.ts';
+import { assert } from '../base/assert.ts';
 import type { CopyWriter } from './copy.ts';
+import { cannotFollow, MigrationError } from './errors.ts';
 import { Feed } from './feed.ts';
 import type { Image } from './image.ts';
 import { Lag, lagText } from './lag.ts';
 import { LeaseMirror } from './leases.ts';
 import { missedRevisions } from './missed-revisions.ts';
 import { RevisionWriter } from './revision-writer.ts';
-import { cannotFollow, numberOf, type Revision, type Side, type Writer } from './side.ts';
+import { numberOf, type Revision, type Side, type Writer } from './side.ts';
 import type { Task } from './task.ts';
 import { type Agreement, checkOrder, compareImages, withImage } from './verify.ts';
 import { acceptDenial, verifyKeys } from './without-root.ts';
@@ -82,7 +82,7 @@ export class Migration {
     if (this.#copy === undefined) {
       const ids = await task.retry('the destination', destination.leases);
       this.#leases.adopt(ids.map((id) => [id, 0]));
-      this.#leases.keepAlive(destination.renewLease, task.signal).catch((why) => task.stop(why));
+      this.#leases.keepAlive(destination.renewLease, task).catch((why) => task.stop(why));
     }
     await this.#synchronize({ checksBefore: true, checksAfter: true });
   }
@@ -95,12 +95,12 @@ export class Migration {
   /** Replays every revision that the source has now. */
   async catchUp(): Promise<void> {
     const sourceRevision = await this.#sourceRevision();
-    this.#lag.sample(sourceRevision, this.#writer.revision);
+    this.#lag.sample(sourceRevision, this.#writer.revision, this.#task.clock.nowMs());
     do {
       if (this.#feed?.isExhausted() !== false) await this.#resume();
       else if (this.#writer.revision < sourceRevision)
         await this.#replayFeed(this.#feed, sourceRevision);
-      this.#lag.sample(sourceRevision, this.#writer.revision);
+      this.#lag.sample(sourceRevision, this.#writer.revision, this.#task.clock.nowMs());
       this.#task.report('', lagText(this.#lag, this.#writer.revision));
     } while (this.#writer.revision < sourceRevision);
   }
@@ -150,7 +150,7 @@ export class Migration {
     if (this.#snapshotCount === SNAPSHOTS_MAX) {
       const what = `the watch on the source fell behind again after ${SNAPSHOTS_MAX} snapshots`;
       const remedy = "check the network and the destination's speed, and run migrate again";
-      throw new CommandError(ExitCode.Error, `${what}: ${remedy}`);
+      throw new MigrationError(`${what}: ${remedy}`);
     }
     this.#snapshotCount += 1;
     await this.#synchronize({ checksBefore: false, checksAfter: false });
@@ -160,7 +160,7 @@ export class Migration {
     this.#task.signal.throwIfAborted();
     this.#feed?.close();
     const responseBytesMax = this.#hasSnapshots ? undefined : RESPONSE_BYTES_CEILING;
-    this.#feed = new Feed(this.#source, revision + 1, responseBytesMax);
+    this.#feed = new Feed(this.#task.clock, this.#source, revision + 1, responseBytesMax);
     this.#hasBacklog = false;
   }
 
@@ -257,7 +257,7 @@ export class Migration {
     }
   }
 
-  #skipped(revision: number): CommandError {
+  #skipped(revision: number): MigrationError {
     return cannotFollow(`the source skipped a revision before ${revision}`);
   }
 

@@ -1,9 +1,10 @@
 /** The watch on a migration's source ends rather than fall behind. */
 
 import t from 'tap';
-import { EventKind, type WatchEvent } from '../../../../include/kvstore.ts';
-import { Feed, QUEUED_BYTES_MAX } from '../../../../src/commands/migration/feed.ts';
-import { until } from '../../../support/wait.ts';
+import { EventKind, type WatchEvent } from '../../../include/kvstore.ts';
+import { createSystemClock } from '../../../src/base/clock.ts';
+import { Feed, QUEUED_BYTES_MAX } from '../../../src/migration/feed.ts';
+import { until } from '../../support/wait.ts';
 
 t.test('a feed reads without a consumer, and ends its watch when its queue is full', async (t) => {
   const pair = {
@@ -23,7 +24,7 @@ t.test('a feed reads without a consumer, and ends its watch when its queue is fu
       isOpen = false;
     }
   }
-  const feed = new Feed({ changes }, 2);
+  const feed = new Feed(createSystemClock(), { changes }, 2);
   await until(() => !isOpen);
   t.equal((await feed.take(1_000)).length, QUEUED_BYTES_MAX / pair.value.length);
   t.ok(feed.isExhausted() && feed.wasTooSlow);

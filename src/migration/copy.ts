@@ -6,14 +6,14 @@ import {
   type CopyOperation,
   CopyPhase,
   TXN_OPS_MAX,
-} from '../../../include/kvstore.ts';
-import { type CopyReply, ErrorCode, FrameType, supports } from '../../../include/rpc.ts';
-import { assert } from '../../base/assert.ts';
-import { hasCode } from '../../base/errors.ts';
-import type { CommandClient } from '../../client/command-client.ts';
-import { txnRequest } from '../../client/requests/transactions.ts';
-import { CommandError, ExitCode } from '../line/errors.ts';
+} from '../../include/kvstore.ts';
+import { type CopyReply, ErrorCode, FrameType, supports } from '../../include/rpc.ts';
+import { assert } from '../base/assert.ts';
+import { hasCode } from '../base/errors.ts';
+import type { CommandClient } from '../client/command-client.ts';
+import { txnRequest } from '../client/requests/transactions.ts';
 import { continuesVersions, withoutAbsentKeys } from './compacted-revision.ts';
+import { MigrationError } from './errors.ts';
 import { createKvorumSide, operationOf } from './kvorum-side.ts';
 import { replayOf } from './replay.ts';
 import { numberOf, type Revision, sizeOf, type Writer } from './side.ts';
@@ -137,12 +137,12 @@ export class CopyWriter implements Writer {
       if (!hasCode(error, ErrorCode.RequestTooLarge) && !hasCode(error, ErrorCode.FrameTooLong))
         throw error;
       const remedy = 'raise --max-request-bytes on the copy and KVORUM_MAX_REQUEST_BYTES here';
-      throw new CommandError(ExitCode.Error, `a revision of the source is too large: ${remedy}`);
+      throw new MigrationError(`a revision of the source is too large: ${remedy}`);
     }
   }
 }
 
-function needsUpgrade(): CommandError {
+function needsUpgrade(): MigrationError {
   const what = 'a revision of the source changes too many keys for a member of release 0.8';
-  return new CommandError(ExitCode.Error, `${what}: upgrade the copy, and run migrate again`);
+  return new MigrationError(`${what}: upgrade the copy, and run migrate again`);
 }

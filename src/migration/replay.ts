@@ -6,9 +6,9 @@
  * range deletions, and if there are still too many writes, they go into nested transactions.
  */
 
-import { EventKind, NO_RANGE_END, type WatchEvent } from '../../../include/kvstore.ts';
-import { assert } from '../../base/assert.ts';
-import { keyAfter } from '../../base/key-prefix.ts';
+import { EventKind, NO_RANGE_END, type WatchEvent } from '../../include/kvstore.ts';
+import { assert } from '../base/assert.ts';
+import { keyAfter } from '../base/key-prefix.ts';
 import type { Side, Write } from './side.ts';
 
 /**

@@ -7,21 +7,13 @@
  * outcome can safely be retried.
  */
 
-import { ERRORS, ErrorCode } from '../../../include/errors.ts';
-import { EventKind, TXN_OPS_MAX } from '../../../include/kvstore.ts';
-import { assert } from '../../base/assert.ts';
-import { messageOf } from '../../base/errors.ts';
-import { CommandError, ExitCode } from '../line/errors.ts';
+import { ERRORS, ErrorCode } from '../../include/errors.ts';
+import { EventKind, TXN_OPS_MAX } from '../../include/kvstore.ts';
+import { assert } from '../base/assert.ts';
+import { messageOf } from '../base/errors.ts';
+import { cannotFollow, MigrationError } from './errors.ts';
 import { replayOf, replayWritesMax } from './replay.ts';
-import {
-  cannotFollow,
-  type Guard,
-  numberOf,
-  type Revision,
-  type Side,
-  type Write,
-  type Writer,
-} from './side.ts';
+import { type Guard, numberOf, type Revision, type Side, type Write, type Writer } from './side.ts';
 
 /** Maximum bytes of keys and values in flight, unless a single revision is larger. */
 const IN_FLIGHT_BYTES_MAX = 1024 * 1024;
@@ -30,7 +22,7 @@ const IN_FLIGHT_BYTES_MAX = 1024 * 1024;
 const TOO_MANY_OPERATIONS = ERRORS.get(ErrorCode.TooManyOperations)!.text;
 
 /** Builds the error for an unexpected revision: another writer, or an expired lease. */
-function foreignWrite(expected: number, found: number): CommandError {
+function foreignWrite(expected: number, found: number): MigrationError {
   const what = `the destination is at revision ${found} instead of ${expected}`;
   return cannotFollow(`${what}, so another client is writing to it or a lease has expired`);
 }
@@ -117,7 +109,7 @@ export class RevisionWriter implements Writer {
     const what = `revision ${numberOf(events)} exceeds the limit of ${writesMax} writes`;
     if (this.#operationsMax === TXN_OPS_MAX) throw cannotFollow(what);
     const remedy = 'raise --max-txn-ops on the destination, and run migrate again';
-    throw new CommandError(ExitCode.Error, `${what}: ${remedy}`);
+    throw new MigrationError(`${what}: ${remedy}`);
   }
 }
 

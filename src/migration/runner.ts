@@ -1,18 +1,17 @@
-/** The procedures of `kvorum migrate`: following a source, cutting over, and giving that up. */
+/** The procedures of a migration: following a source, cutting over, and giving that up. */
 
 import { setTimeout as wait } from 'node:timers/promises';
-import { CopyAction, CopyPhase } from '../../../include/kvstore.ts';
-import type { CopyReply } from '../../../include/rpc.ts';
-import { messageOf } from '../../base/errors.ts';
-import type { Invocation } from '../line/context.ts';
-import { CommandError, ExitCode } from '../line/errors.ts';
+import { CopyAction, CopyPhase } from '../../include/kvstore.ts';
+import type { CopyReply } from '../../include/rpc.ts';
+import { messageOf } from '../base/errors.ts';
 import { CopyWriter, claimCopy } from './copy.ts';
+import { MigrationError } from './errors.ts';
 import type { EtcdChannel } from './etcd-channel.ts';
 import { createEtcdSide } from './etcd-side.ts';
 import { Fence, readAuthVersion, refuseSelf, refuseV2Keys } from './fence.ts';
 import { createKvorumSide } from './kvorum-side.ts';
 import { Migration } from './migration.ts';
-import { refuseUnwritable, warnOfMissingServices } from './readiness.ts';
+import { type KvorumAccess, refuseUnwritable, warnOfMissingServices } from './readiness.ts';
 import type { Side } from './side.ts';
 import type { Task } from './task.ts';
 import { type Agreement, verify } from './verify.ts';
@@ -37,12 +36,12 @@ const MANUAL_ABORT =
 
 /** The two clusters of a migration. */
 export type Clusters = {
-  readonly kvorum: Invocation;
+  readonly kvorum: KvorumAccess;
   readonly channel: EtcdChannel;
   readonly isFromEtcd: boolean;
 };
 
-/** What a procedure prints on stdout, and the error that follows it. */
+/** The result of a procedure, and the error that follows it. */
 export type Outcome = { readonly text: string; readonly problem?: string };
 
 /** Compares the clusters without replicating. */
@@ -76,7 +75,7 @@ export async function follow(
   // Renewing its leases would start their expiry, while their holders still renew them in etcd.
   if (claim?.phase === CopyPhase.Promoted) {
     const remedy = 'finish the cutover with --cutover, or give it up with --abort';
-    throw new CommandError(ExitCode.Error, `the copy has already been promoted: ${remedy}`);
+    throw new MigrationError(`the copy has already been promoted: ${remedy}`);
   }
   const copy = claim?.phase === CopyPhase.Following ? new CopyWriter(client, claim) : undefined;
   const [source, destination] = sidesOf(clusters);
@@ -87,9 +86,9 @@ export async function follow(
     await warnOfObstacles(task, clusters, copy && claim);
   if (follows) task.log(describe(migration.position));
   for (let dueMs = 0; !finish.aborted; await wait(ROUND_MS)) {
-    const isDue = performance.now() >= dueMs;
+    const isDue = task.clock.nowMs() >= dueMs;
     await (isDue ? migration.reconcile() : migration.catchUp());
-    if (isDue) dueMs = performance.now() + RECONCILE_MS;
+    if (isDue) dueMs = task.clock.nowMs() + RECONCILE_MS;
   }
   // A copy checks each revision as it applies it. Any other cluster may have had other writers.
   if (copy !== undefined) await migration.reconcile();
@@ -110,7 +109,7 @@ async function warnOfObstacles(
   claim: CopyReply | undefined,
 ): Promise<void> {
   const checks: (() => Promise<unknown>)[] = [
-    () => refuseUnwritable(task, kvorum),
+    () => refuseUnwritable(task, kvorum.client),
     () => warnOfMissingServices(task, kvorum, channel),
     () => refuseV2Keys(channel),
   ];
@@ -134,7 +133,7 @@ export async function cutOver(
   const claim = await task.retry('the destination', () => claimCopy(client, CopyAction.Claim));
   if (claim === undefined) {
     const remedy = 'restore a snapshot of etcd with `kvorum snapshot restore --copy`';
-    throw new CommandError(ExitCode.Error, `the destination is not a read-only copy: ${remedy}`);
+    throw new MigrationError(`the destination is not a read-only copy: ${remedy}`);
   }
   const done = 'cutover complete: stop etcd before any client writes to kvorum';
   await task.retry('the source', () => refuseSelf(channel, claim.clusterId));
@@ -157,14 +156,14 @@ export async function cutOver(
       await migration.reconcile();
       if ((await task.retry('the source', inspect)) === authVersion) return;
       const what = "etcd's users or roles have changed since the comparison";
-      throw new CommandError(ExitCode.Error, `${what}: use --abort, and start again`);
+      throw new MigrationError(`${what}: use --abort, and start again`);
     };
     await migration.begin();
     task.log(describe(migration.position));
     await reconcile();
     await task.retry('a cluster', () => warnOfMissingServices(task, kvorum, channel));
-    await task.retry('the destination', () => refuseUnwritable(task, kvorum));
-    await closeIn(migration);
+    await task.retry('the destination', () => refuseUnwritable(task, kvorum.client));
+    await closeIn(task, migration);
     await task.retry('the destination', () => copy.checkEpoch());
     task.log('fencing etcd');
     isFenced = true;
@@ -183,18 +182,18 @@ export async function cutOver(
 }
 
 /** Catches up until little is left. A destination that is too slow overflows the feed and fails. */
-async function closeIn(migration: Migration): Promise<void> {
+async function closeIn(task: Task, migration: Migration): Promise<void> {
   for (let lastMs = Number.POSITIVE_INFINITY; lastMs > FENCE_LAG_MS_MAX; ) {
-    const [startMs, { revision }] = [performance.now(), migration.position];
+    const [startMs, { revision }] = [task.clock.nowMs(), migration.position];
     await migration.catchUp();
-    lastMs = migration.position.revision === revision ? 0 : performance.now() - startMs;
+    lastMs = migration.position.revision === revision ? 0 : task.clock.nowMs() - startMs;
   }
 }
 
 /** Makes sure that the copy is read-only and stays so, and only then lifts etcd's fence. */
 export async function abortCutover(task: Task, { kvorum, channel }: Clusters): Promise<Outcome> {
   const { client } = kvorum;
-  const refusal = (what: string): CommandError => new CommandError(ExitCode.Error, what);
+  const refusal = (what: string): MigrationError => new MigrationError(what);
   const atCopy = <T>(request: () => Promise<T>): Promise<T> =>
     task.retry('the destination', request).catch((error: unknown) => {
       throw task.signal.aborted ? error : refusal(`${messageOf(error)}: ${MANUAL_ABORT}`);

@@ -15,8 +15,7 @@ export class Lag {
   #samples: Sample[] = [];
 
   /** Records the current revisions of the source and the destination. Called periodically. */
-  sample(sourceRevision: number, destinationRevision: number): void {
-    const atMs = performance.now();
+  sample(sourceRevision: number, destinationRevision: number, atMs: number): void {
     this.revisionCount = Math.max(0, sourceRevision - destinationRevision);
     this.#samples.push({ revision: sourceRevision, atMs });
     this.#samples = this.#samples.filter((sample) => sample.revision > destinationRevision);

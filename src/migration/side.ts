@@ -1,10 +1,9 @@
 /**
  * The interface to either cluster of a migration, source or destination. Transient failures reject
- * in the way that `retryTransient` (line/retry.ts) expects.
+ * in the way that `retryTransient` (base/retry-transient.ts) expects.
  */
 
-import type { KeyValue, WatchEvent } from '../../../include/kvstore.ts';
-import { CommandError, ExitCode } from '../line/errors.ts';
+import type { KeyValue, WatchEvent } from '../../include/kvstore.ts';
 
 /** A write operation. A group is a nested transaction. */
 export type Write =
@@ -86,13 +85,6 @@ export type Writer = {
   readonly dropLease: (id: bigint) => Promise<boolean>;
 };
 
-/** A response exceeds its limit, and would do so again. */
-export class ResponseTooLarge extends CommandError {
-  constructor(text: string) {
-    super(ExitCode.Error, text);
-  }
-}
-
 /** The memory that an event takes besides its key and value. */
 const EVENT_BYTES = 512;
 
@@ -104,10 +96,4 @@ export function numberOf(events: Revision): number {
 /** Estimates the memory that events take, in bytes. */
 export function sizeOf(events: readonly WatchEvent[]): number {
   return events.reduce((sum, { kv }) => sum + kv.key.length + kv.value.length + EVENT_BYTES, 0);
-}
-
-/** Builds the error for a destination that can no longer converge with the source. */
-export function cannotFollow(reason: string): CommandError {
-  const remedy = 'restore a new snapshot of the source and run migrate again';
-  return new CommandError(ExitCode.Error, `${reason}: ${remedy}`);
 }

@@ -2,13 +2,9 @@
 
 import { dirname, join } from 'node:path';
 import t from 'tap';
-import { EventKind, type KeyValue } from '../../../../include/kvstore.ts';
-import {
-  compareKeys,
-  DIFFERENCES_MAX,
-  type KeyHistory,
-} from '../../../../src/commands/migration/compare.ts';
-import { temporaryDirectory } from '../../../support/temporary-directory.ts';
+import { EventKind, type KeyValue } from '../../../include/kvstore.ts';
+import { compareKeys, DIFFERENCES_MAX, type KeyHistory } from '../../../src/migration/compare.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 function pair(key: string, facts: Partial<KeyValue> = {}): KeyValue {
   const numbers = { createRevision: 2, modRevision: 3, version: 2, lease: 0n };

@@ -3,17 +3,18 @@
  * prove that. The guide lists what only the operator can check.
  */
 
-import { ALARM_KIND_NAMES } from '../../../include/kvstore.ts';
-import type { TlsFiles } from '../../../include/server.ts';
-import { formatByteSize } from '../../base/byte-size.ts';
-import { messageOf } from '../../base/errors.ts';
-import { type HttpRequest, sendHttpRequest } from '../../base/http-client.ts';
-import { shownUrls } from '../../base/member-urls.ts';
-import { surveyMembers } from '../../client/operations/survey.ts';
-import { ClusterService } from '../../etcd/schema/cluster.ts';
-import type { Invocation } from '../line/context.ts';
-import { CommandError, ExitCode } from '../line/errors.ts';
-import { type EtcdChannel, EtcdMember, tlsFilesOf } from './etcd-channel.ts';
+import type { Client } from '../../include/client.ts';
+import { ALARM_KIND_NAMES } from '../../include/kvstore.ts';
+import type { TlsFiles } from '../../include/server.ts';
+import { formatByteSize } from '../base/byte-size.ts';
+import { messageOf } from '../base/errors.ts';
+import { type HttpRequest, sendHttpRequest } from '../base/http-client.ts';
+import { shownUrls } from '../base/member-urls.ts';
+import type { CommandClient } from '../client/command-client.ts';
+import { surveyMembers } from '../client/operations/survey.ts';
+import { ClusterService } from '../etcd/schema/cluster.ts';
+import { MigrationError } from './errors.ts';
+import { type EtcdChannel, EtcdMember } from './etcd-channel.ts';
 import type { Task } from './task.ts';
 
 /** The share of its quota that the store may use. The rest is for the next writes. */
@@ -23,6 +24,13 @@ const QUOTA_SHARE_MAX = 0.9;
 const QUOTA_FACTOR = 2;
 
 const MIB = 1024 * 1024;
+
+/** How to reach kvorum: natively, and at the client URLs of its members. */
+export type KvorumAccess = {
+  readonly client: CommandClient;
+  readonly scheme: 'http' | 'https';
+  readonly files: TlsFiles;
+};
 
 /** Something that clients may use, and that depends on a server's settings or release. */
 type Service = {
@@ -52,7 +60,7 @@ const SERVICES: readonly Service[] = [
 ];
 
 /** Throws if kvorum would reject writes at once or soon. Warns of members that it cannot check. */
-export async function refuseUnwritable(task: Task, { client }: Invocation): Promise<void> {
+export async function refuseUnwritable(task: Task, client: Client): Promise<void> {
   const { alarms, ...reached } = await client.status();
   const nodes = await surveyMembers(client);
   for (const { endpoint, status, error } of nodes)
@@ -67,18 +75,18 @@ export async function refuseUnwritable(task: Task, { client }: Invocation): Prom
     const what = `kvorum uses ${used} of its quota of ${quota}`;
     const advisedBytes = Math.ceil((QUOTA_FACTOR * usedBytes) / MIB) * MIB;
     const flag = `--quota-backend-bytes ${advisedBytes} (--quota-bytes for \`kvorum serve\`)`;
-    throw new CommandError(ExitCode.Error, `${what}: restart it with ${flag}, and ${disarm}`);
+    throw new MigrationError(`${what}: restart it with ${flag}, and ${disarm}`);
   }
   const [alarm] = alarms;
   if (alarm === undefined) return;
   const what = `kvorum has a ${ALARM_KIND_NAMES[alarm.kind]} alarm of node ${alarm.nodeId}`;
-  throw new CommandError(ExitCode.Error, `${what}: resolve that, and ${disarm}`);
+  throw new MigrationError(`${what}: resolve that, and ${disarm}`);
 }
 
 /** Warns of what etcd offers its clients and kvorum does not. Perhaps no client needs it. */
 export async function warnOfMissingServices(
   task: Task,
-  kvorum: Invocation,
+  kvorum: KvorumAccess,
   channel: EtcdChannel,
 ): Promise<void> {
   const etcd = channel.member();
@@ -97,10 +105,9 @@ export async function warnOfMissingServices(
     const isServed = service.isServed(etcd.origin, channel.options.files ?? {}).catch(() => false);
     if (await isServed) offered.push(service);
   }
-  const files = tlsFilesOf(kvorum.settings.tls);
   const compareWith = async (url: string): Promise<void> => {
     for (const { name, remedy, isServed } of offered) {
-      const isMissing = await isServed(url, files).then(
+      const isMissing = await isServed(url, kvorum.files).then(
         (isFound) => !isFound,
         (error: unknown) => {
           const why = messageOf(error instanceof Error ? (error.cause ?? error) : error);

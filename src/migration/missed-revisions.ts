@@ -8,8 +8,8 @@
  * Invariant: each vanished key is deleted exactly once, in a compacted revision.
  */
 
-import { COPY_CHANGES_MAX, EventKind, type WatchEvent } from '../../../include/kvstore.ts';
-import { assert } from '../../base/assert.ts';
+import { COPY_CHANGES_MAX, EventKind, type WatchEvent } from '../../include/kvstore.ts';
+import { assert } from '../base/assert.ts';
 import type { KeyHistory } from './compare.ts';
 import { numberOf, type Revision, sizeOf } from './side.ts';
 

@@ -1,12 +1,12 @@
 /** Revisions are applied exactly once and in order, even if writes are lost or delayed. */
 
 import t from 'tap';
-import { EventKind, type WatchEvent } from '../../../../include/kvstore.ts';
-import { createRandom } from '../../../../src/base/random.ts';
-import { UnavailableError } from '../../../../src/base/retry.ts';
-import { isUnavailable } from '../../../../src/base/retry-transient.ts';
-import { RevisionWriter } from '../../../../src/commands/migration/revision-writer.ts';
-import type { Guard, Side, TxnOutcome, Write } from '../../../../src/commands/migration/side.ts';
+import { EventKind, type WatchEvent } from '../../../include/kvstore.ts';
+import { createRandom } from '../../../src/base/random.ts';
+import { UnavailableError } from '../../../src/base/retry.ts';
+import { isUnavailable } from '../../../src/base/retry-transient.ts';
+import { RevisionWriter } from '../../../src/migration/revision-writer.ts';
+import type { Guard, Side, TxnOutcome, Write } from '../../../src/migration/side.ts';
 
 /** What happens to a write on its way. */
 const FATES = ['taken', 'taken', 'lost', 'answer lost', 'late'] as const;

@@ -1,8 +1,9 @@
 /** Lease mirroring in a migration: no lease ends at the destination before its keys are deleted. */
 
 import t from 'tap';
-import { LeaseMirror } from '../../../../src/commands/migration/leases.ts';
-import { until } from '../../../support/wait.ts';
+import { createSystemClock } from '../../../src/base/clock.ts';
+import { LeaseMirror } from '../../../src/migration/leases.ts';
+import { until } from '../../support/wait.ts';
 
 /** A mirror from a source with these TTLs to a destination that has lease 2, with keys. */
 function createMirror(ttls: Record<string, number>) {
@@ -57,7 +58,10 @@ t.test('a lease that has ended since a snapshot gets its TTL from there', async 
 t.test('leases are renewed, and one that has expired is granted again', async (t) => {
   const { mirror, done } = createMirror({ 2: 30 });
   const [over, ttls] = [new AbortController(), [1, 1, 0]];
-  const keeping = mirror.keepAlive(async () => ttls.shift()!, over.signal);
+  const keeping = mirror.keepAlive(async () => ttls.shift()!, {
+    clock: createSystemClock(),
+    signal: over.signal,
+  });
   await until(() => ttls.length === 0);
   over.abort();
   await keeping;

@@ -1,15 +1,15 @@
 /** The etcd side of a migration. */
 
-import { WatchError } from '../../../include/client.ts';
-import { GrpcCode } from '../../../include/gateway.ts';
-import { EventKind, type KeyValue, type WatchEvent } from '../../../include/kvstore.ts';
-import { FIRST_KEY, keyAfter } from '../../base/key-prefix.ts';
-import * as kv from '../../etcd/schema/kv.ts';
-import { LeaseService } from '../../etcd/schema/lease.ts';
-import { MaintenanceService } from '../../etcd/schema/maintenance.ts';
-import type * as mvcc from '../../etcd/schema/mvccpb.ts';
-import { WatchCreateRequest, WatchService } from '../../etcd/schema/watch.ts';
-import { CommandError, ExitCode } from '../line/errors.ts';
+import { WatchError } from '../../include/client.ts';
+import { GrpcCode } from '../../include/gateway.ts';
+import { EventKind, type KeyValue, type WatchEvent } from '../../include/kvstore.ts';
+import { FIRST_KEY, keyAfter } from '../base/key-prefix.ts';
+import * as kv from '../etcd/schema/kv.ts';
+import { LeaseService } from '../etcd/schema/lease.ts';
+import { MaintenanceService } from '../etcd/schema/maintenance.ts';
+import type * as mvcc from '../etcd/schema/mvccpb.ts';
+import { WatchCreateRequest, WatchService } from '../etcd/schema/watch.ts';
+import { MigrationError } from './errors.ts';
 import { type EtcdChannel, type EtcdMember, ignoreStatus, type OpenCall } from './etcd-channel.ts';
 import type { Guard, Side, SideLeases, Write } from './side.ts';
 
@@ -87,8 +87,7 @@ async function* follow(
 }
 
 function eventOf({ type, kv: pair }: mvcc.Event): WatchEvent {
-  if (pair === undefined)
-    throw new CommandError(ExitCode.Error, 'etcd sent an event without a key');
+  if (pair === undefined) throw new MigrationError('etcd sent an event without a key');
   return {
     kind: type === 0 ? EventKind.Put : EventKind.Delete,
     kv: pairOf(pair),

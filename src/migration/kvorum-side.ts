@@ -1,16 +1,15 @@
 /** The kvorum side of a migration, using the native client. */
 
-import type { Client, Operation } from '../../../include/client.ts';
-import { ErrorCode, KvorumError } from '../../../include/errors.ts';
-import type { WatchEvent } from '../../../include/kvstore.ts';
-import { createSystemClock } from '../../base/clock.ts';
-import { hasCode } from '../../base/errors.ts';
-import { FIRST_KEY, keyAfter } from '../../base/key-prefix.ts';
-import { UnavailableError } from '../../base/retry.ts';
-import { atClientUrls, surveyNodes } from '../../client/operations/survey.ts';
-import { saveDatabase } from '../../etcd/store/export.ts';
-import { memberIdOf } from '../../gateway/calls/member-id.ts';
-import { whenAborted } from '../line/interrupts.ts';
+import type { Client, Operation } from '../../include/client.ts';
+import { ErrorCode, KvorumError } from '../../include/errors.ts';
+import type { WatchEvent } from '../../include/kvstore.ts';
+import { createSystemClock } from '../base/clock.ts';
+import { hasCode } from '../base/errors.ts';
+import { FIRST_KEY, keyAfter } from '../base/key-prefix.ts';
+import { UnavailableError } from '../base/retry.ts';
+import { atClientUrls, surveyNodes } from '../client/operations/survey.ts';
+import { saveDatabase } from '../etcd/store/export.ts';
+import { memberIdOf } from '../gateway/calls/member-id.ts';
 import type { Side, Write } from './side.ts';
 
 /** Concurrent writes share one WAL fsync. Going beyond this many gains little. */
@@ -67,7 +66,8 @@ async function* follow(
   signal: AbortSignal,
 ): AsyncGenerator<readonly WatchEvent[]> {
   const watcher = client.watch('', { prefix: true, startRevision });
-  void whenAborted(signal).then(() => watcher.close());
+  if (signal.aborted) return watcher.close();
+  signal.addEventListener('abort', () => void watcher.close());
   for await (const { events } of watcher) yield events;
 }
 

@@ -5,20 +5,20 @@
  * lifts only the fences of epochs that can no longer promote the copy, and never a real alarm.
  */
 
-import { GrpcCode } from '../../../include/gateway.ts';
-import { CopyPhase } from '../../../include/kvstore.ts';
-import type { CopyReply } from '../../../include/rpc.ts';
-import { assert } from '../../base/assert.ts';
-import { sendHttpRequest } from '../../base/http-client.ts';
-import { requestEach } from '../../base/request-each.ts';
-import { AuthService } from '../../etcd/schema/auth.ts';
+import { GrpcCode } from '../../include/gateway.ts';
+import { CopyPhase } from '../../include/kvstore.ts';
+import type { CopyReply } from '../../include/rpc.ts';
+import { assert } from '../base/assert.ts';
+import { sendHttpRequest } from '../base/http-client.ts';
+import { requestEach } from '../base/request-each.ts';
+import { AuthService } from '../etcd/schema/auth.ts';
 import {
   AlarmAction,
   type AlarmMember,
   AlarmType,
   MaintenanceService,
-} from '../../etcd/schema/maintenance.ts';
-import { CommandError, ExitCode } from '../line/errors.ts';
+} from '../etcd/schema/maintenance.ts';
+import { MigrationError } from './errors.ts';
 import { type EtcdChannel, ignoreStatus } from './etcd-channel.ts';
 
 const CORRUPT = AlarmType.values.indexOf('CORRUPT');
@@ -44,7 +44,7 @@ export class Fence {
   /** Throws unless this fence stands, and etcd has no other alarms than this copy's. */
   async confirm(remedy: string): Promise<void> {
     if ((await this.list()).includes(this.#id)) return;
-    throw new CommandError(ExitCode.Error, `etcd is no longer fenced: ${remedy}`);
+    throw new MigrationError(`etcd is no longer fenced: ${remedy}`);
   }
 
   /** Lifts the fences of earlier epochs. Throws if another alarm remains. */
@@ -63,8 +63,7 @@ export class Fence {
     const alarms = await this.#alarm('GET');
     const other = alarms.find((alarm) => !this.#isOwn(alarm));
     if (other === undefined) return alarms.map(({ memberID }) => memberID);
-    throw new CommandError(
-      ExitCode.Error,
+    throw new MigrationError(
       `etcd has a ${AlarmType.values[other.alarm]} alarm of member ${other.memberID}, from a ` +
         'fault or another cutover: resolve that, and run `etcdctl alarm disarm`',
     );
@@ -86,7 +85,7 @@ export async function refuseSelf(channel: EtcdChannel, clusterId: bigint): Promi
   const member = channel.member();
   if ((await member.call(MaintenanceService.Alarm)).header?.cluster_id !== clusterId) return;
   const remedy = 'keep it if the migration is complete, or else stop it and start etcd there';
-  throw new CommandError(ExitCode.Error, `kvorum itself serves ${member.origin}: ${remedy}`);
+  throw new MigrationError(`kvorum itself serves ${member.origin}: ${remedy}`);
 }
 
 /** Returns a text that changes with users and roles. On etcd 3.4, it does not cover passwords. */
@@ -117,8 +116,7 @@ export async function refuseV2Keys(channel: EtcdChannel): Promise<void> {
   const { version } = await member.call(MaintenanceService.Status);
   if (!isListed && !/^3\.[0-5]\./.test(version)) return;
   const what = isListed ? 'etcd has v2 keys' : `${request.url} is unreadable and may hold v2 keys`;
-  throw new CommandError(
-    ExitCode.Error,
+  throw new MigrationError(
     `${what}, which a live migration leaves behind: take over etcd's data directory instead, ` +
       'or pass --discard-v2-keys',
   );

@@ -3,10 +3,10 @@
  * needed no more than that. It is slow, and covers neither users nor the TTLs of leases.
  */
 
-import { EventKind } from '../../../include/kvstore.ts';
-import { ErrorCode } from '../../../include/rpc.ts';
-import { hasCode } from '../../base/errors.ts';
-import { FIRST_KEY, keyAfter } from '../../base/key-prefix.ts';
+import { EventKind } from '../../include/kvstore.ts';
+import { ErrorCode } from '../../include/rpc.ts';
+import { hasCode } from '../base/errors.ts';
+import { FIRST_KEY, keyAfter } from '../base/key-prefix.ts';
 import { compareKeys, type KeyHistory } from './compare.ts';
 import { EtcdRejection } from './etcd-channel.ts';
 import type { Side } from './side.ts';
@@ -29,7 +29,7 @@ export function acceptDenial(task: Task, error: unknown): undefined {
   );
 }
 
-/** Compares the keys at the destination's revision. @throws Divergence, CommandError */
+/** Compares the keys at the destination's revision. @throws Divergence, MigrationError */
 export async function verifyKeys(task: Task, source: Side, destination: Side): Promise<Agreement> {
   const revision = await task.retry('the destination', destination.revision);
   checkOrder(await task.retry('the source', source.revision), revision);

@@ -1,9 +1,9 @@
 /** Building the transaction that reproduces a revision, for any number of events. */
 
 import t from 'tap';
-import { EventKind, TXN_OPS_MAX, type WatchEvent } from '../../../../include/kvstore.ts';
-import { replayOf, replayWritesMax } from '../../../../src/commands/migration/replay.ts';
-import type { Write } from '../../../../src/commands/migration/side.ts';
+import { EventKind, TXN_OPS_MAX, type WatchEvent } from '../../../include/kvstore.ts';
+import { replayOf, replayWritesMax } from '../../../src/migration/replay.ts';
+import type { Write } from '../../../src/migration/side.ts';
 
 const NUMBERS = { createRevision: 0, modRevision: 9, version: 0, lease: 0n };
 

@@ -7,9 +7,10 @@
  */
 
 import { setTimeout as wait } from 'node:timers/promises';
-import { requestEach } from '../../base/request-each.ts';
-import { isUnavailable } from '../../base/retry-transient.ts';
+import { requestEach } from '../base/request-each.ts';
+import { isUnavailable } from '../base/retry-transient.ts';
 import type { SideLeases, Writer } from './side.ts';
+import type { Task } from './task.ts';
 
 /** Interval between checks for leases that are due for renewal, in milliseconds. */
 const RENEW_POLL_MS = 250;
@@ -21,7 +22,7 @@ const ENDED_TTL_SECONDS = 60;
 type HeldLease = {
   /** Its TTL at the source; 0 if that is unknown, or the lease has ended there. */
   readonly ttlSeconds: number;
-  /** Time of the next renewal, on the `performance.now()` clock. */
+  /** Time of the next renewal, on the monotonic clock. */
   dueMs: number;
 };
 
@@ -78,14 +79,17 @@ export class LeaseMirror {
   }
 
   /** Renews the leases of a writable destination until aborted. */
-  async keepAlive(renew: SideLeases['renewLease'], signal: AbortSignal): Promise<void> {
+  async keepAlive(
+    renew: SideLeases['renewLease'],
+    { clock, signal }: Pick<Task, 'clock' | 'signal'>,
+  ): Promise<void> {
     while (!signal.aborted) {
-      const nowMs = performance.now();
+      const nowMs = clock.nowMs();
       const due = [...this.#held].filter(([, { dueMs }]) => dueMs <= nowMs);
       await requestEach(due, async ([id, held]) => {
         const ttlSeconds = await renew(id);
         // A third of the TTL allows for two failures.
-        held.dueMs = performance.now() + (ttlSeconds * 1_000) / 3;
+        held.dueMs = clock.nowMs() + (ttlSeconds * 1_000) / 3;
         if (ttlSeconds <= 0 && this.#held.get(id) === held) this.#held.delete(id);
       }).catch((error: unknown) => {
         if (!isUnavailable(error)) throw error; // the write path reports transient errors

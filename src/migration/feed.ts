@@ -4,11 +4,13 @@
  * and ends instead of falling behind.
  */
 
-import { WatchError } from '../../../include/client.ts';
-import type { WatchEvent } from '../../../include/kvstore.ts';
-import { groupByRevision } from '../../base/group-events.ts';
-import { isUnavailable } from '../../base/retry-transient.ts';
-import { numberOf, ResponseTooLarge, type Revision, type Side, sizeOf } from './side.ts';
+import { WatchError } from '../../include/client.ts';
+import type { WatchEvent } from '../../include/kvstore.ts';
+import type { Clock } from '../base/clock.ts';
+import { groupByRevision } from '../base/group-events.ts';
+import { isUnavailable } from '../base/retry-transient.ts';
+import { ResponseTooLarge } from './errors.ts';
+import { numberOf, type Revision, type Side, sizeOf } from './side.ts';
 
 /** The most memory for revisions that wait for the destination. */
 export const QUEUED_BYTES_MAX: number = 256 * 1024 * 1024;
@@ -28,8 +30,13 @@ export class Feed {
   #failure: unknown;
   #wake: () => void = () => {};
 
-  constructor(source: Pick<Side, 'changes'>, startRevision: number, responseBytesMax?: number) {
-    void this.#read((signal) => source.changes(startRevision, signal, responseBytesMax));
+  constructor(
+    clock: Clock,
+    source: Pick<Side, 'changes'>,
+    startRevision: number,
+    responseBytesMax?: number,
+  ) {
+    void this.#read(clock, (signal) => source.changes(startRevision, signal, responseBytesMax));
   }
 
   /** Throws if the source has rejected the watch, and would reject another. */
@@ -65,12 +72,15 @@ export class Feed {
     this.close();
   }
 
-  async #read(watch: (signal: AbortSignal) => AsyncIterable<readonly WatchEvent[]>): Promise<void> {
+  async #read(
+    clock: Clock,
+    watch: (signal: AbortSignal) => AsyncIterable<readonly WatchEvent[]>,
+  ): Promise<void> {
     const { signal } = this.#ended;
-    let ranMs = performance.now();
+    let ranMs = clock.nowMs();
     const timer = setInterval(() => {
-      if (performance.now() - ranMs > STALL_MS_MAX) this.close();
-      ranMs = performance.now();
+      if (clock.nowMs() - ranMs > STALL_MS_MAX) this.close();
+      ranMs = clock.nowMs();
     }, STALL_MS_MAX / 10);
     try {
       for await (const events of watch(signal)) {

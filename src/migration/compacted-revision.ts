@@ -3,11 +3,11 @@
  * changes, so the copy is not in the state on which the revision was written.
  */
 
-import type { Client } from '../../../include/client.ts';
-import { EventKind } from '../../../include/kvstore.ts';
-import type { RangeReply } from '../../../include/rpc.ts';
-import { keyAfter } from '../../base/key-prefix.ts';
-import { requestEach } from '../../base/request-each.ts';
+import type { Client } from '../../include/client.ts';
+import { EventKind } from '../../include/kvstore.ts';
+import type { RangeReply } from '../../include/rpc.ts';
+import { keyAfter } from '../base/key-prefix.ts';
+import { requestEach } from '../base/request-each.ts';
 import type { Revision } from './side.ts';
 
 /** Keys per page of the copy's keys. */
