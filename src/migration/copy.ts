@@ -7,7 +7,7 @@ import {
   CopyPhase,
   TXN_OPS_MAX,
 } from '../../include/kvstore.ts';
-import { type CopyReply, ErrorCode, FrameType, supports } from '../../include/rpc.ts';
+import { type CopyReply, ErrorCode } from '../../include/rpc.ts';
 import { assert } from '../base/assert.ts';
 import { hasCode } from '../base/errors.ts';
 import type { CommandClient } from '../client/command-client.ts';
@@ -26,7 +26,6 @@ export async function claimCopy(
   client: CommandClient,
   action: typeof CopyAction.Claim | typeof CopyAction.Demote,
 ): Promise<CopyReply | undefined> {
-  if (!supports((await client.status()).clusterVersion, FrameType.Copy)) return undefined;
   const reply = await client.copy({ action, epoch: 0 });
   return reply.phase === CopyPhase.None ? undefined : reply;
 }
@@ -122,8 +121,6 @@ export class CopyWriter implements Writer {
       const txn = txnRequest({ then: writes.map(operationOf) });
       return this.#send({ action: CopyAction.ReplayTxn, after, txn });
     }
-    if (isLarge && !supports((await client.status()).protocolVersion, 'large-replays'))
-      throw needsUpgrade();
     const changes = left.map(({ kv }) => kv);
     return this.#send({ action: CopyAction.Replay, after, revision, isCompacted, changes });
   }
@@ -133,16 +130,10 @@ export class CopyWriter implements Writer {
       const { revision } = await this.#client.copy({ ...operation, epoch: this.#epoch });
       this.revision = Math.max(this.revision, revision);
     } catch (error) {
-      if (hasCode(error, ErrorCode.TooManyOperations)) throw needsUpgrade();
       if (!hasCode(error, ErrorCode.RequestTooLarge) && !hasCode(error, ErrorCode.FrameTooLong))
         throw error;
       const remedy = 'raise --max-request-bytes on the copy and KVORUM_MAX_REQUEST_BYTES here';
       throw new MigrationError(`a revision of the source is too large: ${remedy}`);
     }
   }
-}
-
-function needsUpgrade(): MigrationError {
-  const what = 'a revision of the source changes too many keys for a member of release 0.8';
-  return new MigrationError(`${what}: upgrade the copy, and run migrate again`);
 }

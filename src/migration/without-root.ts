@@ -1,6 +1,6 @@
 /**
- * Compares two clusters for a user who may read all keys, but no snapshot. Releases up to 0.7
- * needed no more than that. It is slow, and covers neither users nor the TTLs of leases.
+ * Compares two clusters for a user who may read all keys, but no snapshot. It is slow, and covers
+ * neither users nor the TTLs of leases.
  */
 
 import { EventKind } from '../../include/kvstore.ts';
