@@ -8,6 +8,9 @@
  *
  * Each run of `kvorum migrate` starts a new epoch, and requests of other epochs are rejected. So a
  * request that a killed run left in flight cannot promote a copy whose source is writable again.
+ *
+ * In any other phase, a fence makes the cluster just as read-only, so that its data can move away.
+ * Nothing expires behind a fence, and the phase stays as it is.
  */
 
 import type { ErrorCode } from './errors.ts';
@@ -18,8 +21,12 @@ export const CopyPhase = { None: 0, Following: 1, Promoted: 2, Independent: 3 } 
 /** One of the values of CopyPhase. */
 export type CopyPhase = (typeof CopyPhase)[keyof typeof CopyPhase];
 
-/** The replicated state of a migration. */
-export type CopyState = { readonly phase: CopyPhase; readonly epoch: number };
+/** The replicated state of a migration, and of the fence. */
+export type CopyState = {
+  readonly phase: CopyPhase;
+  readonly epoch: number;
+  readonly isFenced: boolean;
+};
 
 /** The operation of a Copy request. The values are used on the wire. */
 export const CopyAction = {
@@ -31,6 +38,8 @@ export const CopyAction = {
   DropLease: 5,
   Compact: 6,
   Promote: 7,
+  Fence: 8,
+  Unfence: 9,
 } as const;
 
 /**
@@ -62,6 +71,9 @@ export type CopyOperation =
   | { readonly action: typeof CopyAction.Claim }
   /** Like Claim, but also takes back a promotion after which nothing has changed. */
   | { readonly action: typeof CopyAction.Demote }
+  /** Both fail with ReadOnlyCopy while the cluster is Following. They need cluster version 13. */
+  | { readonly action: typeof CopyAction.Fence }
+  | { readonly action: typeof CopyAction.Unfence }
   | CopyReplay
   | {
       readonly action: typeof CopyAction.ReplayTxn;
@@ -83,18 +95,21 @@ export type CopyOperation =
       readonly keyCount: number;
     };
 
-/** An operation and its sender's epoch, which Claim and Demote ignore. */
+/** An operation and its sender's epoch, which Claim, Demote, Fence and Unfence ignore. */
 export type CopyRequest = CopyOperation & { readonly epoch: number };
 
 /** The state after a Copy request. */
-export type CopyResult = CopyState & { readonly revision: number };
+export type CopyResult = Omit<CopyState, 'isFenced'> & { readonly revision: number };
 
 /** Store.copy. */
 export type StoreCopy = {
   /** Returns whether the cluster is a copy that rejects other writers. */
   readonly isFollowing: () => boolean;
+  readonly isFenced: () => boolean;
+  /** Returns whether the cluster is such a copy, or fenced. */
+  readonly isReadOnly: () => boolean;
   readonly apply: (request: CopyRequest) => CopyResult | ErrorCode;
-  /** Returns whether a promotion can still be taken back. */
+  /** Returns whether a promotion can be taken back now. */
   readonly isDemotable: () => boolean;
   /** Records that the current entry changes data that the source does not have. */
   readonly markIndependent: () => void;

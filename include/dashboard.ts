@@ -74,6 +74,8 @@ export type MemberView = {
   readonly quotaBytes?: number;
   /** Active alarms, such as `NOSPACE`. */
   readonly alarms?: readonly string[];
+  /** Why the cluster rejects writes, if it does so on purpose. */
+  readonly readOnly?: 'fence' | 'copy';
   /** The member's activity since the previous poll. */
   readonly work?: MemberActivity;
   /** Request statistics since the previous poll, by request type such as `put`. */

@@ -167,8 +167,8 @@ const DESCRIPTIONS: Record<ErrorInfo['name'], readonly [retry: Retry, text: stri
   ],
   ReadOnlyCopy: [
     Never,
-    'kvorum: this cluster is a read-only copy: write to its source, or finish the migration ' +
-      'with kvorum migrate --cutover',
+    'kvorum: this cluster is fenced or a read-only copy: kvorum status shows which, and the ' +
+      'command that makes it writable',
   ],
   CopySuperseded: [
     Never,

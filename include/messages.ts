@@ -22,7 +22,7 @@ import type {
   CompactRequest,
   CompactResult,
   CopyRequest,
-  CopyState,
+  CopyResult,
   DeleteRangeRequest,
   DeleteRangeResult,
   DowngradeRequest,
@@ -489,7 +489,7 @@ export type SessionEndReply = ReplyHeader & Omit<SessionEndResult, 'revision'>;
 export type SessionListReply = ReplyHeader & SessionListResult;
 
 /** The state of the migration after a Copy request. */
-export type CopyReply = ReplyHeader & CopyState;
+export type CopyReply = ReplyHeader & Omit<CopyResult, 'revision'>;
 
 /** The reply to Times. */
 export type TimesReply = ReplyHeader & TimesResult;

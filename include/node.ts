@@ -76,6 +76,8 @@ export type NodeStatus = {
   readonly skipsReconfigurationCheck?: true;
   /** The cluster is a read-only copy that awaits its cutover. Omitted otherwise. */
   readonly isCopy?: true;
+  /** The cluster is read-only until `kvorum fence disable`. Omitted otherwise. */
+  readonly isFenced?: true;
   /** The member's reads wait for a long snapshot transfer. Omitted otherwise. */
   readonly awaitsSnapshot?: true;
 };

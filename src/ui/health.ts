@@ -40,7 +40,10 @@ export function assessHealth({ members, atSeconds }: ClusterView): Health {
   }
   const spare = `${mayFail(up, needed)} can fail without an outage.`;
   const warn = (text: string): Health => ({ level: 'warning', text: `${text} ${spare}` });
-  if (unreachable.length > 0) return warn(describeUnreachable(unreachable));
+  const readOnly = members.find(({ role }) => role === 'leader')?.readOnly;
+  const warnings = readOnly === undefined ? [] : [READ_ONLY[readOnly]];
+  if (unreachable.length > 0) warnings.push(describeUnreachable(unreachable));
+  if (warnings.length > 0) return warn(warnings.join(' '));
   const full = members.filter(isNearlyFull).map(memberName);
   if (full.length > 0) return warn(`${list(full)}: close to the space quota.`);
   const behind = members.filter(isBehind).map(memberName);
@@ -49,6 +52,11 @@ export function assessHealth({ members, atSeconds }: ClusterView): Health {
   if (expiring !== undefined) return warn(expiring);
   return { level: 'well', text: `The cluster is healthy. ${spare}` };
 }
+
+const READ_ONLY = {
+  fence: 'The cluster is fenced: it rejects writes until you run “kvorum fence disable”.',
+  copy: 'The cluster is a read-only copy until you run “kvorum migrate --cutover”.',
+};
 
 const ALARMS: readonly (readonly [string, string])[] = [
   [

@@ -1,4 +1,4 @@
-/** Applies the requests by which a copy follows its source (include/copy.ts). */
+/** Applies the requests by which a copy follows its source, and the fence (include/copy.ts). */
 
 import {
   type CopiedChange,
@@ -9,9 +9,9 @@ import {
   type StoreCopy,
   Table,
 } from '../../../include/kvstore.ts';
-import { ErrorCode, FrameType, sinceVersion } from '../../../include/rpc.ts';
+import { ErrorCode } from '../../../include/rpc.ts';
 import { ALL_PAIRS } from '../map/pair-cursor.ts';
-import { saveCopy } from '../records/copy.ts';
+import { NO_COPY, saveCopy } from '../records/copy.ts';
 import { createRevisionOf, versionOf } from '../records/key.ts';
 import {
   deleteLease,
@@ -27,15 +27,23 @@ import { checkpointLeases } from './leases.ts';
 import type { TxnPlanner } from './txn-planner.ts';
 import { beginWrite, removeKey, writeKey } from './write-transaction.ts';
 
+/** The first cluster version that has copies. */
+const COPY_VERSION = 11;
+
 /** Creates the StoreCopy of a store. */
 export function createCopy(access: StoreAccess, planner: TxnPlanner): StoreCopy {
+  const isFollowing = (): boolean => access.state().copy.phase === CopyPhase.Following;
+  const isFenced = (): boolean => access.state().copy.isFenced;
   return {
-    isFollowing: () => access.state().copy.phase === CopyPhase.Following,
-    apply: access.entry(
-      (state, request: CopyRequest) =>
-        applyCopy(state, request, planner) || { revision: state.revision, ...state.copy },
-    ),
-    isDemotable: () => access.state().copy.phase === CopyPhase.Promoted,
+    isFollowing,
+    isFenced,
+    isReadOnly: () => isFollowing() || isFenced(),
+    apply: access.entry((state, request: CopyRequest) => {
+      const rejection = applyCopy(state, request, planner);
+      const { phase, epoch } = state.copy;
+      return rejection || { revision: state.revision, phase, epoch };
+    }),
+    isDemotable: () => access.state().copy.phase === CopyPhase.Promoted && !isFenced(),
     markIndependent: access.entry<void, void>((state) =>
       saveCopy(state, { ...state.copy, phase: CopyPhase.Independent }),
     ),
@@ -45,8 +53,8 @@ export function createCopy(access: StoreAccess, planner: TxnPlanner): StoreCopy 
 /** Turns a store that is being restored into a copy. */
 export function beginCopy(state: StoreState): void {
   // An older release would ignore the record and accept writes. This version keeps it out.
-  raiseClusterVersion(state, sinceVersion(FrameType.Copy));
-  saveCopy(state, { phase: CopyPhase.Following, epoch: 0 });
+  raiseClusterVersion(state, COPY_VERSION);
+  saveCopy(state, { ...NO_COPY, phase: CopyPhase.Following });
   // The copy does not see renewals, so a checkpoint would end its lease early after the cutover.
   const checkpoints: { id: bigint; remainingSeconds: 0 }[] = [];
   visitLeases(state, ({ id, remainingSeconds }) => {
@@ -56,11 +64,17 @@ export function beginCopy(state: StoreState): void {
 }
 
 function applyCopy(state: StoreState, request: CopyRequest, planner: TxnPlanner): ErrorCode | 0 {
-  const { phase, epoch } = state.copy;
+  const { phase, epoch, isFenced } = state.copy;
+  if (request.action === CopyAction.Fence || request.action === CopyAction.Unfence) {
+    if (phase === CopyPhase.Following) return ErrorCode.ReadOnlyCopy;
+    saveCopy(state, { phase, epoch, isFenced: request.action === CopyAction.Fence });
+    return 0;
+  }
+  if (isFenced) return ErrorCode.ReadOnlyCopy;
   if (request.action === CopyAction.Claim || request.action === CopyAction.Demote) {
     const isDemoted = request.action === CopyAction.Demote && phase === CopyPhase.Promoted;
     if (phase === CopyPhase.Following || isDemoted)
-      saveCopy(state, { phase: CopyPhase.Following, epoch: (epoch + 1) >>> 0 });
+      saveCopy(state, { phase: CopyPhase.Following, epoch: (epoch + 1) >>> 0, isFenced });
     return 0;
   }
   if (phase === CopyPhase.None || request.epoch !== epoch) return ErrorCode.CopySuperseded;
@@ -91,7 +105,7 @@ function applyCopy(state: StoreState, request: CopyRequest, planner: TxnPlanner)
     case CopyAction.Promote:
       if (request.revision !== state.revision || request.keyCount !== state.keyCount)
         return ErrorCode.CopyMismatch;
-      saveCopy(state, { phase: CopyPhase.Promoted, epoch });
+      saveCopy(state, { phase: CopyPhase.Promoted, epoch, isFenced });
       return 0;
   }
 }

@@ -126,12 +126,13 @@ export class Lessor {
   /**
    * Pauses the expiry of leases, not of sessions, while their holders renew them at a copy's
    * source. After the promotion, the first write or renewal shows that they have arrived.
+   * A fence pauses it too. When that lifts, each lease gets the time that a new leader would give.
    */
-  followCopy(copy: Pick<Store['copy'], 'isFollowing' | 'isDemotable'>): void {
+  followCopy(copy: Pick<Store['copy'], 'isReadOnly' | 'isDemotable'>): void {
     const isPromoted = copy.isDemotable();
     if (isPromoted && this.#isPromoted) return;
     this.#isPromoted = isPromoted;
-    this.#setPaused(isPromoted || copy.isFollowing());
+    this.#setPaused(isPromoted || copy.isReadOnly());
   }
 
   /** A change restarts all deadlines. */
@@ -194,7 +195,8 @@ export class Lessor {
 
   /** Handles an applied Expire. The leases and sessions that survived it remain tracked. */
   expiryApplied(request: ExpireRequest): void {
-    if (this.#term === NO_TERM) return;
+    // The store has ignored an expiry of leases that a fence overtook.
+    if (this.#term === NO_TERM || (this.#isPaused && request.leases.length > 0)) return;
     const { store, clock } = this.#options;
     for (const { id, grantIndex } of request.leases) {
       const known = this.#leases.get(id);

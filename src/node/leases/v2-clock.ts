@@ -11,6 +11,9 @@
  * may thus expire late, by the apply latency of an entry, but never early. To ensure this, a leader
  * stamps no entry until it has applied all entries of earlier terms, and a member adopts every
  * applied timestamp, even one that is behind its own estimate.
+ *
+ * No client can refresh a TTL behind a fence. So the clock stands at the last applied timestamp
+ * until the fence lifts, as it does while the whole cluster is down.
  */
 
 import type { V2Time } from '../../../include/kvstore.ts';
@@ -24,7 +27,7 @@ const WALL_GAP_MAX_MS = 1_000;
 
 /** What a V2Clock needs from its member. */
 export type V2ClockOptions = {
-  readonly store: Pick<Store, 'v2' | 'applied'>;
+  readonly store: Pick<Store, 'v2' | 'applied' | 'copy'>;
   readonly raft: Pick<Raft, 'role' | 'term'>;
   readonly clock: Pick<Clock, 'nowMs' | 'wallMs'>;
 };
@@ -41,6 +44,7 @@ export class V2Clock {
   #lastApplied: V2Time | undefined = undefined;
   /** The last term in which this member issued a timestamp. */
   #ledTerm: Term = 0;
+  #wasFenced = false;
 
   constructor(options: V2ClockOptions) {
     this.#options = options;
@@ -56,10 +60,13 @@ export class V2Clock {
   follow(): void {
     const { store, clock, raft } = this.#options;
     const time = store.v2.time();
-    if (time === this.#lastApplied || time.clockMs === 0) return;
+    const wasFenced = this.#wasFenced;
+    this.#wasFenced = store.copy.isFenced();
+    const isStanding = wasFenced || this.#wasFenced;
+    if ((time === this.#lastApplied && !isStanding) || time.clockMs === 0) return;
     this.#lastApplied = time;
     // This member's own timestamps add no information.
-    if (this.#ledTerm === raft.term) return;
+    if (this.#ledTerm === raft.term && !isStanding) return;
     this.#baseMs = time.clockMs;
     this.#sinceMs = clock.nowMs();
     this.#wallGapMs = time.wallMs - time.clockMs;

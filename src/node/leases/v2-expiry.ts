@@ -18,7 +18,7 @@ const NEVER_MS = Number.POSITIVE_INFINITY;
 
 /** What a V2Expiry needs from its member. */
 export type V2ExpiryOptions = {
-  readonly store: Pick<Store, 'v2' | 'applied'>;
+  readonly store: Pick<Store, 'v2' | 'applied' | 'copy'>;
   readonly raft: Raft;
   readonly time: Pick<V2Clock, 'now' | 'isLeading'>;
   readonly proposer: Pick<Proposer, 'propose'>;
@@ -54,6 +54,7 @@ export class V2Expiry {
   /** Returns the milliseconds until the next expiry or time entry is due; 0 or less means now. */
   #dueMs(): number {
     const { store, time } = this.#options;
+    if (store.copy.isFenced()) return NEVER_MS;
     // Nodes that are being removed may look due, and another expiry would hold up the log.
     if (store.v2.isRemoving()) return TICK_MS;
     const nextMs = store.v2.nextExpirationMs();

@@ -2,8 +2,8 @@
  * Applies log entries to the store. Deterministic: every member gets the same result.
  *
  * A write passes through these wrappers, outermost first: its session, which applies it at most
- * once; its permissions; the read-only state of a copy; the NOSPACE alarm of any member. Then its
- * handler runs.
+ * once; its permissions; the read-only state of a copy or a fence; the NOSPACE alarm of any member.
+ * Then its handler runs.
  */
 
 import { AlarmKind, type Principal, type WriteResult } from '../../../include/kvstore.ts';
@@ -75,7 +75,7 @@ function isRetry({ deletions }: Store, logged: LoggedCommand): boolean {
   return command.type === FrameType.Once && deletions.hasCachedResponse(command.sessionHeader);
 }
 
-/** Returns the error that permissions, a copy or a full store reject a write with, or 0. */
+/** Returns the error that permissions, a read-only or a full store reject a write with, or 0. */
 function rejectionOf(store: Store, command: Command, principal: Principal): ErrorCode | 0 {
   const rejection = store.auth.status().isEnabled ? checkPermission(store, command, principal) : 0;
   if (rejection !== 0) return rejection;
@@ -92,7 +92,7 @@ function applyWrite(store: Store, command: Command, principal: Principal): Apply
 }
 
 function isBarredByCopy(store: Store, command: Command | InternalCommand): boolean {
-  return store.copy.isFollowing() && handlerOf(command).makesHistory(store, command);
+  return store.copy.isReadOnly() && handlerOf(command).makesHistory(store, command);
 }
 
 /** After a promoted copy's first change, a return to the source would lose data. */

@@ -40,7 +40,7 @@ type Handler<Each> = {
    * already see the keys as deleted.
    */
   readonly awaitsDeletion: (store: Store, command: Each) => boolean;
-  /** Whether it changes data that a copy (include/copy.ts) may take only from its source. */
+  /** Whether it changes data that a copy or a fenced cluster (include/copy.ts) must keep. */
   readonly makesHistory: (store: Store, command: Each) => boolean;
   /** Whether it can change a key, lease or user, and so needs a time (stamp.ts). */
   readonly isDated: boolean;
@@ -231,7 +231,8 @@ const INTERNAL: { readonly [Each in InternalCommand as Each['type']]: InternalHa
   [FrameType.LeaseCheckpoint]: {
     apply: (store, { body }) => store.leaseCheckpoint(body),
     awaitsDeletion: never,
-    makesHistory: always,
+    // A keep-alive clears its checkpoint behind a fence too, or the lease would later end early.
+    makesHistory: (_store, { body }) => body.checkpoints.some((each) => each.remainingSeconds > 0),
     isDated: false,
     summary: () => '(lease)',
   },
@@ -245,7 +246,8 @@ const INTERNAL: { readonly [Each in InternalCommand as Each['type']]: InternalHa
   [FrameType.V2Expire]: {
     apply: (store, { body }) => store.v2.expire(body),
     awaitsDeletion: ({ v2 }) => v2.isRemoving(),
-    makesHistory: never,
+    // A copy's source does not send it v2 expiries.
+    makesHistory: ({ copy }) => copy.isFenced(),
     isDated: true,
     summary: () => '(v2 ends)',
   },

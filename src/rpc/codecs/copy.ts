@@ -1,4 +1,4 @@
-/** The messages by which a copy follows its source. */
+/** The messages by which a copy follows its source, and a cluster is fenced. */
 
 import {
   COPY_CHANGES_MAX,
@@ -6,7 +6,7 @@ import {
   type CopyOperation,
   CopyPhase,
   type CopyRequest,
-  type CopyState,
+  type CopyResult,
   type TxnRequest,
 } from '../../../include/kvstore.ts';
 import * as f from './fields.ts';
@@ -40,7 +40,11 @@ const OPERATION = f.variant<CopyOperation, 'action'>('action', {
       after: AFTER,
       revision: REVISION,
       isCompacted: f.flag('is compacted', 'Allow gaps, and compact to this revision'),
-      changes: f.list('changes', CHANGE, `At most ${COPY_CHANGES_MAX} before cluster version 12`),
+      changes: f.list(
+        'changes',
+        CHANGE,
+        `At most ${COPY_CHANGES_MAX}, unless no transaction can reproduce them`,
+      ),
     },
   ],
   [CopyAction.ReplayTxn]: ['Replay a larger revision', { after: AFTER, txn: TXN }],
@@ -51,14 +55,16 @@ const OPERATION = f.variant<CopyOperation, 'action'>('action', {
     'Accept writes, if both numbers match',
     { revision: REVISION, keyCount: f.u64('key count') },
   ],
+  [CopyAction.Fence]: ['Make the cluster read-only; since version 13', {}],
+  [CopyAction.Unfence]: ['Lift the fence; since version 13', {}],
 });
 
 export const COPY: f.Field<CopyRequest> = f.join(
-  f.record({ epoch: f.u32('epoch', 'Ignored by actions 0 and 1') }),
+  f.record({ epoch: f.u32('epoch', 'Ignored by actions 0, 1, 8 and 9') }),
   OPERATION,
 );
 
-export const COPY_REPLY: f.Field<CopyState> = f.record({
+export const COPY_REPLY: f.Field<Omit<CopyResult, 'revision'>> = f.record({
   phase: f.choice<CopyPhase>(
     'phase',
     CopyPhase.Independent,

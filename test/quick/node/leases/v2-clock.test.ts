@@ -6,7 +6,7 @@ import { V2Clock } from '../../../../src/node/leases/v2-clock.ts';
 const WALL_MS = 1_800_000_000_000;
 
 /** The log state and the time that all members share. */
-type World = { nowMs: number; time: V2Time; term: number };
+type World = { nowMs: number; time: V2Time; term: number; isFenced?: boolean };
 
 /** A member with its own clock offsets. */
 class Stage {
@@ -19,6 +19,7 @@ class Stage {
       store: {
         v2: { time: () => world.time } as never,
         applied: () => ({ index: 1, term: world.term }) as never,
+        copy: { isFenced: () => world.isFenced === true } as never,
       },
       raft: this.raft,
       clock: { nowMs: () => world.nowMs + upMs, wallMs: () => WALL_MS + world.nowMs + offMs },

@@ -12,6 +12,8 @@ export function drawCopy(random: Random): CopyRequest {
   const operations: readonly CopyOperation[] = [
     { action: CopyAction.Claim },
     { action: CopyAction.Demote },
+    { action: CopyAction.Fence },
+    { action: CopyAction.Unfence },
     { action: CopyAction.Replay, after, revision, isCompacted: drawFlag(random), changes },
     { action: CopyAction.ReplayTxn, after, txn: drawTxn(random) },
     { action: CopyAction.SetLease, id, ttlSeconds: drawCounter(random) },
