@@ -104,7 +104,7 @@ export async function startGateway(options: GatewayOptions): Promise<Gateway> {
   const healthCounts = new HealthCounts(options.clock);
   const drain = siblings.share('drain', (): void => dispatcher.drain());
   const counted = { meters, traffic, healthCounts, siblings, streams };
-  const operatorPages = createPages({ node, methods, release, clock, drain, ...counted });
+  const operatorPages = createPages({ node, methods, release, drain, ...counted });
   const sources = { node, streams, siblings, faults: options.faults };
   const ui = options.hasUi === true ? createUiPages(sources) : undefined;
   const pages = new Map([...operatorPages, ...(ui?.pages ?? [])]);

@@ -1,8 +1,8 @@
 /**
  * Authenticates the client on each new connection, before it sends any other request.
  *
- * With authentication disabled, a node responds AuthNotEnabled. For a node whose release has no
- * authentication, the login is skipped. In both cases the client continues anonymously.
+ * With authentication disabled, a node responds AuthNotEnabled, and the client continues
+ * anonymously.
  */
 
 import type { ClientOptions } from '../../../include/client.ts';
@@ -24,7 +24,6 @@ import { decodeReply } from '../../rpc/codecs/reply.ts';
 import { writeRequest } from '../../rpc/codecs/request.ts';
 import type { Connection } from '../../rpc/connections/connection.ts';
 import type { Endpoint } from './endpoint.ts';
-import { supportsFrame } from './protocol-compatibility.ts';
 
 /** The request ID reserved for the login on each connection. */
 export const LOGIN_ID = 0xffff_ffff;
@@ -106,7 +105,7 @@ export function beginLogin(
   endpoint: Endpoint,
 ): boolean {
   const login = credentials?.loginAt(endpoint);
-  if (login === undefined || !supportsFrame(connection, FrameType.Login)) return false;
+  if (login === undefined) return false;
   writeRequest(connection.writer, LOGIN_ID, { type: FrameType.Login, body: login });
   return true;
 }

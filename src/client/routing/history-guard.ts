@@ -43,7 +43,7 @@ const REFUSALS: Readonly<Record<Exclude<Kinship, 'same'>, string>> = {
 /**
  * Compares a node's history with the client's.
  *
- * @param node undefined for a release before 0.4
+ * @param node undefined if the node's HELLO has no lineage
  * @param hasSameId the node has accepted the client's cluster ID
  */
 export function kinshipOf(

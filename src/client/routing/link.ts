@@ -58,7 +58,6 @@ import type { PagePool } from '../../rpc/frames/page-pool.ts';
 import { type Call, CallState, replyTypeOf } from './call.ts';
 import { beginLogin, type Credentials, endLogin, LOGIN_ID } from './credentials.ts';
 import { type Endpoint, formatEndpoint } from './endpoint.ts';
-import { adaptRequest, supportsFrame } from './protocol-compatibility.ts';
 import { type WatchListener, WatchListeners } from './watch-listeners.ts';
 
 /** Maximum requests in flight per connection. A node stops reading at CLIENT_INFLIGHT_MAX. */
@@ -69,9 +68,6 @@ const LEADERLESS_COUNT_MIN = 2;
 
 /** Milliseconds for which a node forwards a client's requests before it redirects them again. */
 const FORWARDING_MS = 1_000;
-
-/** The node's release has no Member role, or its peers use TLS. It may still accept a client. */
-const ROLE_REJECTIONS: readonly ErrorCode[] = [ErrorCode.FrameMalformed, ErrorCode.TlsExpected];
 
 /** Marks the slot of a call that timed out. The slot stays occupied until the reply arrives. */
 const ABANDONED = Symbol('abandoned');
@@ -243,7 +239,7 @@ export class Link {
   /** Asks the node to forward requests to the leader for a while. Returns false if it cannot. */
   requestForwarding(nowMs: number): boolean {
     const connection = this.#connection;
-    if (connection === undefined || !supportsFrame(connection, FrameType.Forward)) return false;
+    if (connection === undefined) return false;
     if (this.#forwardsUntilMs === undefined) writeForward(connection.writer, true);
     this.#forwardsUntilMs = nowMs + FORWARDING_MS;
     return true;
@@ -263,9 +259,7 @@ export class Link {
     const slot = this.#table.indexOf(call);
     assert(slot >= 0, 'a call that was sent is in the table', this.endpoint.name);
     this.#table[slot] = ABANDONED;
-    const connection = this.#connection;
-    if (connection && supportsFrame(connection, FrameType.Cancel))
-      writeCancel(connection.writer, slot + 1);
+    if (this.#connection !== undefined) writeCancel(this.#connection.writer, slot + 1);
   }
 
   /** Listens to a watch that the node has accepted on this connection. */
@@ -311,12 +305,11 @@ export class Link {
   }
 
   /**
-   * @param redirect the native address that the client port of a 0.2 node reported; followed once
-   * @param isAsClient the node has rejected the Member role
+   * @param isAsClient the node requires TLS of its peers, but may still accept a client
    * @param hasSameId false if the node has rejected the cluster ID, as it does after a restore
    */
-  #connect(redirect?: Redirect, isAsClient = false, hasSameId = true): void {
-    const { address, port } = redirect ?? { ...this.endpoint, address: this.endpoint.host };
+  #connect(isAsClient = false, hasSameId = true): void {
+    const { host: address, port } = this.endpoint;
     const { clock, flushQueue, guard, options } = this.#owner;
     const { memberRole, dialTimeoutMs: timeoutMs } = options;
     const member = !isAsClient && memberRole?.appliesTo(this.endpoint) ? memberRole : undefined;
@@ -336,11 +329,10 @@ export class Link {
         onFailed: (reason, error) => {
           const isOtherId =
             reason === CloseReason.Refused && error.code === ErrorCode.ClusterMismatch;
-          if (member && ROLE_REJECTIONS.includes(error.code)) this.#connect(redirect, true);
-          else if (guard && isOtherId && hasSameId) this.#connect(redirect, isAsClient, false);
+          if (member && error.code === ErrorCode.TlsExpected) this.#connect(true);
+          else if (guard && isOtherId && hasSameId) this.#connect(isAsClient, false);
           else this.#onEnd(reason, error);
         },
-        onRedirect: redirect === undefined ? (place) => this.#connect(place) : undefined,
       },
     );
   }
@@ -434,7 +426,7 @@ export class Link {
     this.#table[slot] = call;
     call.state = CallState.Sent;
     try {
-      writeRequest(connection.writer, slot + 1, adaptRequest(connection, call.request));
+      writeRequest(connection.writer, slot + 1, call.request);
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
       this.#release(slot);

@@ -8,9 +8,7 @@
 
 import type { Socket } from 'node:net';
 import { type ClientNotice, type ClientProtocol, NoticeKind } from '../../../include/clients.ts';
-import { FrameType } from '../../../include/rpc.ts';
 import type { NoticeChannel } from '../../client/routing/link.ts';
-import { supportsFrame } from '../../client/routing/protocol-compatibility.ts';
 import { writeClientNotice } from '../../rpc/codecs/clients.ts';
 import type { Connection } from '../../rpc/connections/connection.ts';
 import { addressOfSocket } from '../../rpc/connections/remote-name.ts';
@@ -63,7 +61,7 @@ export class ClientNotices implements NoticeChannel {
   }
 
   onLoggedIn(connection: Connection): void {
-    if (connection === this.#node || !supportsFrame(connection, FrameType.ClientNotice)) return;
+    if (connection === this.#node) return;
     this.#node = connection;
     for (const [id, { opened }] of this.#open) this.send(id, opened);
   }

@@ -26,7 +26,7 @@ export function httpStatusOf(code: GrpcCode, { isBefore36 }: EtcdRelease): numbe
 /** Sends an error response. */
 export function respondError(exchange: Exchange, release: EtcdRelease, status: RpcStatus): void {
   const { code, message } = status;
-  // etcd 3.6 dropped `error`, but callers written for kvorum 0.1 or etcd 3.5 test for it.
+  // etcd 3.6 dropped `error`, but callers written for etcd 3.5 test for it.
   const body = { error: message, message, code };
   respondWith(exchange, httpStatusOf(code, release), JSON_TYPE, JSON.stringify(body));
 }

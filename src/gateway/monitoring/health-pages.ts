@@ -4,11 +4,11 @@
  *
  *   /livez    serializable_read: this member can read its own state
  *   /readyz   data_corruption, linearizable_read, non_learner, serializable_read, disk_writable,
- *             peers_reached, not_leaving
+ *             not_leaving
  *
  * A probe reports on its own member, so another member's alarm does not fail it.
  *
- * etcd lacks the last three checks. /readyz lists them only when they fail, so a ready member
+ * etcd lacks the last two checks. /readyz lists them only when they fail, so a ready member
  * responds as etcd does. /livez ignores the disk, because a restart does not repair it.
  *
  * Each check also has its own subpath. `?exclude=CHECK` skips a check, and `?verbose` lists each.
@@ -17,12 +17,10 @@
 import { LIVE_TIMEOUT_MS } from '../../../include/gateway.ts';
 import { ALARM_KIND_NAMES, AlarmKind } from '../../../include/kvstore.ts';
 import { NO_NODE } from '../../../include/node.ts';
-import { FrameType, supports } from '../../../include/rpc.ts';
+import { FrameType } from '../../../include/rpc.ts';
 import { listAlarms } from '../../base/alarms.ts';
-import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import { LEAVING_SUFFIX } from '../../base/replica-names.ts';
-import { isHostName } from '../../rpc/connections/remote-name.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import { type Exchange, respondText, respondWith, TEXT_TYPE } from '../http/exchange.ts';
 import { KNOWN_MEMBERS, rosterOf } from '../v3/cluster.ts';
@@ -30,13 +28,10 @@ import { isStalled, probeRead } from '../v3/probe.ts';
 import type { HealthCounts } from './health-counts.ts';
 
 /** Runs one health check. Rejects with the reason if it fails. */
-type Check = (node: NodeClient, uptimeMs: number, drain: () => void) => Promise<void>;
-
-/** Milliseconds for which a restarted member waits for its peers; CoreDNS caches for 30 s. */
-const STALE_DNS_MS = 40_000;
+type Check = (node: NodeClient, drain: () => void) => Promise<void>;
 
 /** The checks that etcd does not have. */
-const OWN_CHECKS = ['disk_writable', 'peers_reached', 'not_leaving'];
+const OWN_CHECKS = ['disk_writable', 'not_leaving'];
 
 const CHECKS: Readonly<Record<string, Check>> = {
   data_corruption: async (node) => {
@@ -55,20 +50,9 @@ const CHECKS: Readonly<Record<string, Check>> = {
     const status = await node.requestLocal({ type: FrameType.Status }, LIVE_TIMEOUT_MS);
     if (isStalled(status)) throw new Error('alarm activated: STALLED');
   },
-  // Members of 0.3 pass on no IP addresses. If a rollout stopped the last of them before the
-  // replaced pods could resolve each other, the cluster would lose its quorum.
-  peers_reached: async (node, uptimeMs) => {
-    if (uptimeMs >= STALE_DNS_MS) return;
-    const status = await node.requestLocal({ type: FrameType.Status }, LIVE_TIMEOUT_MS);
-    if (supports(status.clusterVersion, FrameType.Locations)) return;
-    const missing = status.peers.find(
-      ({ isOnline, isLearner, address }) => !isOnline && !isLearner && isHostName(address),
-    );
-    if (missing !== undefined) throw new Error(`${missing.address} has not been reached yet`);
-  },
   // A load balancer that drops a member keeps its connections. Each probe closes them, because
   // clients may return here until the load balancer has reacted.
-  not_leaving: async (node, _, drain) => {
+  not_leaving: async (node, drain) => {
     const { members } = rosterOf(await node.requestLocal(KNOWN_MEMBERS, LIVE_TIMEOUT_MS));
     if (!members.some(({ id, name }) => id === node.nodeId && name.endsWith(LEAVING_SUFFIX)))
       return;
@@ -93,12 +77,9 @@ const PAGES: Readonly<Record<string, readonly string[]>> = {
 export function healthPages(
   node: NodeClient,
   counts: HealthCounts,
-  clock: Pick<Clock, 'nowMs'>,
   drain: () => void,
 ): [path: string, page: (exchange: Exchange) => void][] {
-  const startedMs = clock.nowMs();
-  const run = (name: string): Promise<void> =>
-    CHECKS[name]!(node, clock.nowMs() - startedMs, drain);
+  const run = (name: string): Promise<void> => CHECKS[name]!(node, drain);
   const pages: [string, (exchange: Exchange) => void][] = [
     ['/health', (exchange) => void handleHealth(node, counts, exchange)],
   ];

@@ -4,7 +4,6 @@
  */
 
 import type { EtcdRelease } from '../../../include/gateway.ts';
-import type { Clock } from '../../base/clock.ts';
 import type { Methods } from '../calls/methods.ts';
 import { type Exchange, respondWith } from '../http/exchange.ts';
 import { openApiText } from '../json/openapi.ts';
@@ -25,7 +24,6 @@ export type Pages = ReadonlyMap<string, Page>;
 /** The data sources of the operator endpoints. */
 export type PageSources = MetricsSources & {
   readonly methods: Methods;
-  readonly clock: Clock;
   /** Has the clients of all threads reconnect. */
   readonly drain: () => void;
 };
@@ -34,7 +32,7 @@ const JSON_TYPE = { 'content-type': 'application/json' };
 
 /** Creates a node's operator endpoints. */
 export function createPages(sources: PageSources): Pages {
-  const { node, healthCounts, methods, release, clock, drain } = sources;
+  const { node, healthCounts, methods, release, drain } = sources;
   const pages = new Map<string, Page>();
   const get = (path: string, handle: (exchange: Exchange) => void): void => {
     pages.set(path, { methods: ['GET'], handle });
@@ -48,7 +46,7 @@ export function createPages(sources: PageSources): Pages {
     methods: ['GET', 'HEAD'],
     handle: createMetricsPage(sources),
   });
-  for (const [path, handle] of healthPages(node, healthCounts, clock, drain)) get(path, handle);
+  for (const [path, handle] of healthPages(node, healthCounts, drain)) get(path, handle);
   pages.set('/config/local/log', {
     methods: ['PUT'],
     handle: (exchange) => handleLogLevel(node, exchange),

@@ -9,9 +9,8 @@ import type { ClusterView, MemberLog, MemberView } from '../../../include/dashbo
 import { GrpcCode, LIVE_TIMEOUT_MS } from '../../../include/gateway.ts';
 import { ALARM_KIND_NAMES } from '../../../include/kvstore.ts';
 import type { MemberRecord } from '../../../include/node.ts';
-import { ErrorCode, FrameType } from '../../../include/rpc.ts';
+import { FrameType } from '../../../include/rpc.ts';
 import { listAlarms } from '../../base/alarms.ts';
-import { hasCode } from '../../base/errors.ts';
 import { fullPlacement, hasPlacement, voterRecords, zoneWarnings } from '../../base/placement.ts';
 import { backupViewOf } from '../../client/operations/backup-view.ts';
 import { ClusterMonitor, type MonitoredNode } from '../../client/operations/cluster-monitor.ts';
@@ -127,13 +126,9 @@ export class ClusterPage {
   async #readMetrics(): Promise<Readings> {
     const node = this.#node;
     const read = async (id: number, endpoint: string) => {
+      const request = { type: FrameType.Activity } as const;
       const place = parseEndpoint(endpoint);
-      const { families, revision } = await node
-        .requestAt(place, { type: FrameType.Activity }, REQUEST_TIMEOUT_MS)
-        .catch((error: unknown) => {
-          if (!hasCode(error, ErrorCode.ClusterTooOld)) throw error;
-          return node.requestAt(place, { type: FrameType.Metrics }, REQUEST_TIMEOUT_MS);
-        });
+      const { families, revision } = await node.requestAt(place, request, REQUEST_TIMEOUT_MS);
       return [id, { families, revision, atMs: node.clock.nowMs() }] as const;
     };
     const others = (await this.#readRoster()).filter(({ id }) => id !== node.nodeId);

@@ -61,18 +61,15 @@ t.test('a client logs in once per connection, before its first request', async (
   t.match(node.requests[0], { body: { method: LoginMethod.Password, ...ANN, wantsToken: false } });
 });
 
-t.test('a client is served anonymously if auth is disabled or unsupported', async (t) => {
+t.test('a client is served anonymously if auth is disabled', async (t) => {
   const node = await startFakeNode(
     0,
     guarded(() => ErrorCode.AuthNotEnabled),
   );
-  const older = await startFakeNode(0, serve(0), 0, 3);
-  const clients = [node, older].map(({ endpoint }) => connect({ endpoints: [endpoint], ...ANN }));
-  t.teardown(() => Promise.all([...clients.map((each) => each.close()), node.close()]));
-  t.teardown(() => older.close());
+  const client = connect({ endpoints: [node.endpoint], ...ANN });
+  t.teardown(() => Promise.all([client.close(), node.close()]));
 
-  for (const client of clients) t.equal(String((await client.get('a'))?.value), 'A');
-  t.strictSame(typesOf(older), [FrameType.Range], 'an older node gets no login');
+  t.equal(String((await client.get('a'))?.value), 'A');
 });
 
 t.test('a rejected login fails the request, and the next request logs in again', async (t) => {

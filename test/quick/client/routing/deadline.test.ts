@@ -1,7 +1,7 @@
 /** Request deadlines and the errors that they produce. */
 
 import t from 'tap';
-import { ErrorCode, PROTOCOL_VERSION } from '../../../../include/rpc.ts';
+import { ErrorCode } from '../../../../include/rpc.ts';
 import { connect } from '../../../../src/client/connect.ts';
 import {
   connectTo,
@@ -136,18 +136,13 @@ t.test('each request has its own timeout', async (t) => {
   await t.rejects(long, { code: ErrorCode.Stopped });
 });
 
-t.test('a timed-out request is cancelled at the node if its protocol supports that', async (t) => {
-  for (const [version, count] of [
-    [PROTOCOL_VERSION, 1],
-    [2, 0],
-  ] as const) {
-    const node = await startFakeNode(0, serve(0), 0, version);
-    const client = connectTo(t, [node]);
-    await client.get('b');
-    node.script = () => {};
-    await t.rejects(client.get('a', { timeoutMs: 50 }), { code: ErrorCode.DeadlineExceeded });
-    node.script = serve(0);
-    await client.get('b');
-    t.equal(node.cancelCount(), count, `version ${version}`);
-  }
+t.test('a timed-out request is cancelled at the node', async (t) => {
+  const node = await startFakeNode(0, serve(0));
+  const client = connectTo(t, [node]);
+  await client.get('b');
+  node.script = () => {};
+  await t.rejects(client.get('a', { timeoutMs: 50 }), { code: ErrorCode.DeadlineExceeded });
+  node.script = serve(0);
+  await client.get('b');
+  t.equal(node.cancelCount(), 1);
 });

@@ -4,16 +4,12 @@ import { once } from 'node:events';
 import { connect } from 'node:http2';
 import t, { type Test } from 'tap';
 import { NO_LOG } from '../../../../include/log.ts';
-import { FrameType, sinceVersion } from '../../../../include/rpc.ts';
 import { decode } from '../../../../src/etcd/protobuf/decode.ts';
 import { HealthService } from '../../../../src/etcd/schema/health.ts';
 import { MaintenanceService } from '../../../../src/etcd/schema/maintenance.ts';
 import type { Member } from '../../../../src/node/member/member.ts';
-import { decodeReply } from '../../../../src/rpc/codecs/reply.ts';
-import { writeStatus } from '../../../../src/sim/faults/frames.ts';
 import { envelope, GrpcClient } from '../../../support/conformance/grpc-client.ts';
 import { startInProcess } from '../../../support/gateway/in-process.ts';
-import { CLIENT_HELLO, RawClient } from '../../../support/rpc/raw-client.ts';
 import { until } from '../../../support/wait.ts';
 
 const [SERVING, NOT_SERVING] = [1, 2];
@@ -49,7 +45,7 @@ function watchHealth(t: Test, port: number): () => Promise<number> {
 t.test('a stalled disk fails the health checks until it recovers', async (t) => {
   const warnings: string[] = [];
   const log = { ...NO_LOG, warn: (event: string) => void warnings.push(event) };
-  const { port, endpoint, client, member } = await startInProcess(t, {}, { log });
+  const { port, client, member } = await startInProcess(t, {}, { log });
   const page = async (path: string): Promise<string> =>
     (await fetch(`http://127.0.0.1:${port}${path}`)).text();
   const grpc = new GrpcClient(`127.0.0.1:${port}`);
@@ -68,15 +64,6 @@ t.test('a stalled disk fails the health checks until it recovers', async (t) => 
   t.match(await grpc.call(MaintenanceService.Status, {}), { errors: [/alarm:STALLED/] });
   t.strictSame((await grpc.call(MaintenanceService.Alarm, {})).alarms, [], 'etcd lacks the type');
   t.strictSame((await client.alarms()).stalled, [0]);
-
-  const hello = { ...CLIENT_HELLO, version: sinceVersion('stalled-alarm') - 1 };
-  const older = await RawClient.greet(Number(endpoint.split(':')[1]), hello);
-  older.write((writer) => writeStatus(writer, 1));
-  await older.heard(2);
-  const { body } = older.frames[1]!;
-  const { stalled } = decodeReply(FrameType.Status, body, 0, body.length).body;
-  t.equal(stalled, undefined, 'a client of an older release could not decode the alarm');
-  await older.close();
 
   await until(() => warnings.includes('disk stalled'));
   recover();
