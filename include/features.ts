@@ -71,6 +71,8 @@ const FEATURES = {
   'large-replays': 12,
   /** A restored store skips revisions at its first stamp, and reads of skipped revisions fail. */
   'skipped-revisions': 13,
+  /** A cluster can be fenced (copy.ts), and its status says so. */
+  fence: 13,
 };
 
 /** Something that a protocol version added: a named feature, or a frame or entry type. */

@@ -24,12 +24,12 @@ import {
   Table,
 } from '../../../include/kvstore.ts';
 import { REQUEST_BYTES_CEILING } from '../../../include/limits.ts';
-import { sinceVersion } from '../../../include/rpc.ts';
 import { isRoleTooLarge } from '../../kvstore/auth/change-auth.ts';
 import { Arena } from '../../kvstore/map/arena.ts';
 import { saveClusterVersion } from '../../kvstore/records/cluster-version.ts';
 import { encodeRevisionKey, headKey, headMain } from '../../kvstore/records/key.ts';
 import { noOversized, type OversizedCounts } from '../../kvstore/records/oversized.ts';
+import { DATA_VERSIONS } from '../../kvstore/records/replay-rules.ts';
 import { encodeRevision, RevisionKind } from '../../kvstore/records/revision.ts';
 import {
   type AuthTable,
@@ -152,7 +152,7 @@ export async function importEtcdDatabase(
   state.oversized = counts.oversized.count(map, state.revision);
   state.applied = { ...state.applied, index: indexOf(meta), term: Math.max(1, meta.term) };
   // etcd's keys may have any length.
-  saveClusterVersion(map, sinceVersion('long-keys'));
+  saveClusterVersion(map, DATA_VERSIONS.oversized);
   saveStatus(map, auth);
   for (const name of auth.roles.keys()) saveRole(map, auth, name);
   for (const name of auth.users.keys()) saveUser(map, auth, name);

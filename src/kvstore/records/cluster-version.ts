@@ -7,12 +7,12 @@
  * must not affect how entries are applied, because older members do not know the record and
  * snapshots omit it.
  *
- * The marker has two keys. A leader of release 0.3 drops the recorded incarnations and pauses
- * backups while it finds `downgrade`, so a downgrade that keeps incarnations uses `version-held`.
+ * The marker's key is `version-held`, or `downgrade` for a target without incarnations.
  */
 
 import { type ByteMap, Table } from '../../../include/kvstore.ts';
-import { PROTOCOL_VERSION_MIN, supports } from '../../../include/rpc.ts';
+import { PROTOCOL_VERSION_MIN } from '../../../include/rpc.ts';
+import { DATA_VERSIONS } from './replay-rules.ts';
 
 const VERSION_KEY = Buffer.from('version');
 const DOWNGRADE_KEY = Buffer.from('downgrade');
@@ -44,7 +44,8 @@ export function loadDowngrade(map: ByteMap): boolean {
 
 /** Sets or clears the downgrade marker, for the cluster version that the map holds. */
 export function saveDowngrade(map: ByteMap, isDowngrading: boolean): void {
-  const used = supports(loadClusterVersion(map), 'incarnations') ? VERSION_HELD_KEY : DOWNGRADE_KEY;
+  const used =
+    loadClusterVersion(map) >= DATA_VERSIONS.incarnations ? VERSION_HELD_KEY : DOWNGRADE_KEY;
   for (const key of MARKER_KEYS) {
     if (isDowngrading && key === used) map.put(Table.Meta, Buffer.from(key), Buffer.of(1));
     else map.delete(Table.Meta, Buffer.from(key));

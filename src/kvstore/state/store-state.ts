@@ -23,7 +23,6 @@ import {
   WATCHES_BYTES_MAX,
 } from '../../../include/kvstore.ts';
 import { RANGE_BYTES_MAX } from '../../../include/node.ts';
-import { supports } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
 import {
   decodeConfiguration,
@@ -41,6 +40,7 @@ import { type Deletion, decodeDeletions, encodeDeletions } from '../records/dele
 import { areCounters, readCounter, writeCounter } from '../records/key.ts';
 import { loadOversized, type OversizedCounts, saveOversized } from '../records/oversized.ts';
 import { loadPendingSkip } from '../records/pending-skip.ts';
+import { DATA_VERSIONS } from '../records/replay-rules.ts';
 import { type AuthTable, loadAuth } from './auth-table.ts';
 import { CountCache } from './count-cache.ts';
 import { loadQuotas, type QuotaTable, saveQuotas } from './quota-table.ts';
@@ -277,8 +277,8 @@ function encodeState(state: StoreState): Buffer {
   writeCounter(view, 56, term);
   const deletions = encodeDeletions(state.deletions);
   view.setUint32(64, deletions.length);
-  // After a downgrade, the older release must be able to read the record.
-  const isOlder = !supports(state.clusterVersion, 'incarnations');
+  // The record has the form of its cluster version, as when the entry was first applied.
+  const isOlder = state.clusterVersion < DATA_VERSIONS.incarnations;
   const stored = isOlder ? forOlderRelease(configuration) : configuration;
   return Buffer.concat([bytes, deletions, encodeConfiguration(stored)]);
 }

@@ -12,7 +12,7 @@
  */
 
 import { V2_EXPIRE_NODES_MAX, type V2Event } from '../../../include/kvstore.ts';
-import { supports } from '../../../include/rpc.ts';
+import { hasRule } from '../records/replay-rules.ts';
 import { NO_VALUE } from '../records/revision.ts';
 import { saveV2Removal, type V2Removal } from '../records/v2-removal.ts';
 import type { StoreState } from '../state/store-state.ts';
@@ -72,8 +72,7 @@ export function removalStep(context: TreeContext): boolean {
 function begin(context: TreeContext, directory: string, expiriesLeft: number): void {
   const { map, v2, limits, applied, clusterVersion } = context.state;
   const removal = { logIndex: applied.index + 1, expiriesLeft, directory, level: 1, lastPath: '' };
-  // An older release may still open this store, and would not finish the removal.
-  const isStepped = supports(clusterVersion, 'v2-stepped-removal');
+  const isStepped = hasRule(clusterVersion, 'v2-stepped-removal');
   const budget = isStepped ? limits.deleteAtOnceKeysMax : Number.POSITIVE_INFINITY;
   if (advance(context, removal, budget)) return;
   v2.removal = removal;

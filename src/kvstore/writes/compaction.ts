@@ -80,10 +80,9 @@ export function awaitSweep(state: StoreState): void {
   state.awaitedCompaction = state.compactRevision;
 }
 
-/** Returns whether a request or a downgrade is waiting for the sweep. */
+/** Returns whether a request is waiting for the sweep. */
 export function isSweepAwaited(state: StoreState): boolean {
-  const awaited = state.isDowngrading ? state.compactRevision : state.awaitedCompaction;
-  return sweptRevision(state) < awaited;
+  return sweptRevision(state) < state.awaitedCompaction;
 }
 
 /** Returns the bounds of the Revisions keys that the sweep has yet to visit. */

@@ -1,7 +1,8 @@
 /**
- * Downgrades a cluster to the previous release (include/downgrade.ts). The request is rejected if
- * the store holds user data that the target release does not support. Other unsupported state is
- * dropped: what remains of empty tables, the times of revisions, and the newer fields of sessions.
+ * Applies a downgrade (include/downgrade.ts). A leader proposes only the previous release as the
+ * target, but an old entry may name any. The request is rejected if the store holds user data that
+ * the target does not support. Other unsupported state is dropped: what remains of empty tables,
+ * the times of revisions, and the newer fields of sessions.
  */
 
 import {
@@ -11,12 +12,13 @@ import {
   type DowngradeResult,
 } from '../../../include/kvstore.ts';
 import { isDowngradeTarget } from '../../../include/release.ts';
-import { ErrorCode, FrameType, supports } from '../../../include/rpc.ts';
+import { ErrorCode, supports } from '../../../include/rpc.ts';
 import { usesPlacement } from '../../base/placement.ts';
 import { saveClusterVersion, saveDowngrade } from '../records/cluster-version.ts';
 import { NO_COPY, saveCopy } from '../records/copy.ts';
 import { dropOversized, noOversized } from '../records/oversized.ts';
 import { hasLimits } from '../records/quotas.ts';
+import { DATA_VERSIONS, hasRule } from '../records/replay-rules.ts';
 import { encodeResponse, isFirstReleaseResponse, isRejectionFrom } from '../records/response.ts';
 import { dropAuth } from '../state/auth-table.ts';
 import { evictResponse, PLACEHOLDER, sortResponses } from '../state/response-order.ts';
@@ -46,19 +48,19 @@ export function downgrade(
     state.clusterVersion = version;
     saveClusterVersion(state.map, version);
     markDowngrading(state, true);
-    if (!supports(version, 'stamps')) dropAllStamps(state);
-    if (!supports(version, FrameType.Auth)) dropAuth(state);
-    if (!supports(version, FrameType.V2Write)) dropV2(state);
-    if (!supports(version, 'long-keys')) {
+    if (!hasRule(version, 'stamps')) dropAllStamps(state);
+    if (version < DATA_VERSIONS.users) dropAuth(state);
+    if (version < DATA_VERSIONS.v2) dropV2(state);
+    if (version < DATA_VERSIONS.oversized) {
       state.oversized = noOversized();
       dropOversized(state.map);
     }
-    if (!supports(version, FrameType.Copy)) {
+    if (version < DATA_VERSIONS.copy) {
       saveCopy(state, NO_COPY);
       replaceRejections(state, ErrorCode.ReadOnlyCopy);
     }
-    if (!supports(version, 'quotas')) replaceRejections(state, ErrorCode.QuotaExceeded);
-    if (!supports(version, 'response-limits')) downgradeSessions(state);
+    if (version < DATA_VERSIONS.quotas) replaceRejections(state, ErrorCode.QuotaExceeded);
+    if (!hasRule(version, 'response-limits')) downgradeSessions(state);
   }
   return { revision, clusterVersion };
 }
@@ -71,8 +73,8 @@ export function raiseClusterVersion(state: StoreState, version: number): void {
   saveClusterVersion(state.map, version);
   markDowngrading(state, false);
   // An older release that replays a downgrade from a backup leaves the stamps in place.
-  if (!supports(before, 'stamps')) dropAllStamps(state);
-  const isReached = supports(version, 'response-limits') && !supports(before, 'response-limits');
+  if (!hasRule(before, 'stamps')) dropAllStamps(state);
+  const isReached = hasRule(version, 'response-limits') && !hasRule(before, 'response-limits');
   if (isReached) startLimitingResponses(state);
 }
 
@@ -100,16 +102,18 @@ export function inferDowngrade(state: StoreState, replaced: StoreState): void {
 /** Returns the error for user data that `version` does not support, or 0 if there is none. */
 function checkUnsupportedData(state: StoreState, version: number): ErrorCode | 0 {
   const { auth, map } = state;
-  if (!supports(version, FrameType.Copy) && state.copy.phase === CopyPhase.Following)
+  if (!supports(version, 'fence') && state.copy.isFenced) return ErrorCode.ReadOnlyCopy;
+  if (version < DATA_VERSIONS.copy && state.copy.phase === CopyPhase.Following)
     return ErrorCode.ReadOnlyCopy;
-  if (!supports(version, 'placement') && usesPlacement(state.applied.configuration)) {
+  if (version < DATA_VERSIONS.placement && usesPlacement(state.applied.configuration)) {
     return ErrorCode.DowngradeHasPlacement;
   }
   const hasUsers = auth.status.isEnabled || auth.users.size > 0 || auth.roles.size > 0;
-  if (hasUsers && !supports(version, FrameType.Auth)) return ErrorCode.DowngradeHasUsers;
-  if (!supports(version, FrameType.V2Write) && hasNodes(map)) return ErrorCode.DowngradeHasV2;
-  if (!supports(version, 'long-keys') && hasOversized(state)) return ErrorCode.DowngradeHasOutsized;
-  if (!supports(version, 'quotas') && hasLimits(state.quotaTable))
+  if (hasUsers && version < DATA_VERSIONS.users) return ErrorCode.DowngradeHasUsers;
+  if (version < DATA_VERSIONS.v2 && hasNodes(map)) return ErrorCode.DowngradeHasV2;
+  if (version < DATA_VERSIONS.oversized && hasOversized(state))
+    return ErrorCode.DowngradeHasOutsized;
+  if (version < DATA_VERSIONS.quotas && hasLimits(state.quotaTable))
     return ErrorCode.DowngradeHasQuotas;
   return 0;
 }

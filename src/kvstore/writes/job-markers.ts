@@ -8,8 +8,8 @@
  */
 
 import { type PutRequest, Table } from '../../../include/kvstore.ts';
-import { supports } from '../../../include/rpc.ts';
 import { hasPrefix } from '../../base/key-prefix.ts';
+import { hasRule } from '../records/replay-rules.ts';
 import type { StoreState } from '../state/store-state.ts';
 
 const MARKER_KINDS = ['claims', 'attempts', 'delays'];
@@ -22,7 +22,7 @@ const MARKER_VALUE_BYTES_MAX = 17;
 
 /** Returns the key of the job that a key would mark, or undefined if it is no marker. */
 export function jobOfMarker({ clusterVersion }: StoreState, key: Buffer): Buffer | undefined {
-  if (!supports(clusterVersion, 'job-markers')) return undefined;
+  if (!hasRule(clusterVersion, 'job-markers')) return undefined;
   const match = MARKER.exec(key.toString('latin1'));
   if (match === null) return undefined;
   return Buffer.concat([key.subarray(0, match.index), Buffer.from(`/jobs${match[1]}`)]);
@@ -34,7 +34,7 @@ export function markersOfJob(
   key: Buffer,
   prefix: Buffer,
 ): Buffer[] {
-  const match = supports(clusterVersion, 'orphaned-markers') && JOB.exec(key.toString('latin1'));
+  const match = hasRule(clusterVersion, 'orphaned-markers') && JOB.exec(key.toString('latin1'));
   if (!match) return [];
   const name = key.subarray(0, match.index);
   return MARKER_KINDS.map((kind) =>

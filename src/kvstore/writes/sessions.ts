@@ -23,9 +23,10 @@ import {
   type SessionOpenRequest,
   type SessionOpenResult,
 } from '../../../include/kvstore.ts';
-import { ErrorCode, supports } from '../../../include/rpc.ts';
+import { ErrorCode } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
 import type { Deletion } from '../records/deletion.ts';
+import { hasRule } from '../records/replay-rules.ts';
 import { decodeResponse, encodeResponse, type WriteResponse } from '../records/response.ts';
 import {
   evictResponse,
@@ -154,7 +155,7 @@ export function once(
 }
 
 function limitsResponses({ clusterVersion }: StoreState): boolean {
-  return supports(clusterVersion, 'response-limits');
+  return hasRule(clusterVersion, 'response-limits');
 }
 
 /**

@@ -10,8 +10,9 @@
  * only marks the store, which skips when it applies the first leader's first entry, a stamp.
  */
 
-import { FrameType, sinceVersion, supports } from '../../../include/rpc.ts';
+import { sinceVersion } from '../../../include/rpc.ts';
 import { savePendingSkip } from '../records/pending-skip.ts';
+import { DATA_VERSIONS } from '../records/replay-rules.ts';
 import type { StoreState } from '../state/store-state.ts';
 import { restartHistory } from '../state/v2-history.ts';
 import { raiseClusterVersion } from './downgrade.ts';
@@ -38,7 +39,7 @@ export function deferSkip(state: StoreState): void {
 /** Skips ahead to a time in Unix milliseconds. No removal of v2 nodes may be in progress. */
 export function skipRevisions(state: StoreState, timeMs: number): void {
   state.revision = skipFrom(state.revision, timeMs);
-  if (supports(state.clusterVersion, FrameType.V2Write))
+  if (state.clusterVersion >= DATA_VERSIONS.v2)
     restartHistory(state, skipFrom(state.v2.index, timeMs), timeMs);
   savePendingSkip(state, false);
 }

@@ -26,12 +26,13 @@ import {
   type TxnRequest,
   type TxnResult,
 } from '../../../include/kvstore.ts';
-import { ErrorCode, supports } from '../../../include/rpc.ts';
+import { ErrorCode } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
 import { holds, holdsInSteps } from '../reads/compare.ts';
 import { PAIR_BYTES } from '../reads/pair-list.ts';
 import { checkRevision, range } from '../reads/range.ts';
 import type { StepBudget, Steps } from '../reads/steps.ts';
+import { hasRule } from '../records/replay-rules.ts';
 import { hasLease } from '../state/lease-table.ts';
 import type { StoreState } from '../state/store-state.ts';
 import { checkQuotas } from './check-quotas.ts';
@@ -104,7 +105,7 @@ export function checkPath(state: StoreState, txnPath: TxnPath): ErrorCode | 0 {
 
 /** Rejects a course whose puts would copy too many bytes of stored values. Their keys exist. */
 function checkCopies(state: StoreState, txnPath: TxnPath): ErrorCode | 0 {
-  if (!supports(state.clusterVersion, 'copied-bytes-limit')) return 0;
+  if (!hasRule(state.clusterVersion, 'copied-bytes-limit')) return 0;
   let bytesLeft = state.limits.txnCopiedBytesMax;
   return checkOps(txnPath, (op) => {
     if (op.kind !== OpKind.Put || !op.request.ignoreValue) return 0;

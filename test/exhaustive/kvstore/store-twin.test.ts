@@ -5,8 +5,9 @@
 
 import t from 'tap';
 import type { LongRead, RangeRequest, RangeResult, Store } from '../../../include/kvstore.ts';
-import { ErrorCode, sinceVersion } from '../../../include/rpc.ts';
+import { ErrorCode } from '../../../include/rpc.ts';
 import { createRandom, type Random } from '../../../src/base/random.ts';
+import { RULE_VERSIONS } from '../../../src/kvstore/records/replay-rules.ts';
 import { STORE_LIMITS, type StoreLimits } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
 import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
@@ -251,7 +252,7 @@ t.test(
         const command = draw(random, model);
         for (const store of [eager, lazy]) {
           command(new PatientMachine(store, () => store.deletions.step()));
-          if (step === boundAt) store.raiseClusterVersion(sinceVersion('response-limits'));
+          if (step === boundAt) store.raiseClusterVersion(RULE_VERSIONS['response-limits']);
           store.setApplied({ index: model.index, term: 1, configuration: CONFIGURATION });
         }
         command(model);

@@ -11,13 +11,14 @@ import {
   type PutResult,
   type Store,
 } from '../../../../include/kvstore.ts';
-import { ErrorCode, sinceVersion } from '../../../../include/rpc.ts';
+import { ErrorCode } from '../../../../include/rpc.ts';
 import { createRandom } from '../../../../src/base/random.ts';
 import { BoltReader } from '../../../../src/etcd/bbolt/reader.ts';
 import { crc32c } from '../../../../src/etcd/crc32c.ts';
 import { Bucket, readRoles } from '../../../../src/etcd/database/database.ts';
 import { encodeRevisionKey } from '../../../../src/etcd/database/encode.ts';
 import { importEtcdDatabase } from '../../../../src/etcd/store/import.ts';
+import { DATA_VERSIONS } from '../../../../src/kvstore/records/replay-rules.ts';
 import { restoreStore } from '../../../../src/kvstore/snapshots/restore.ts';
 import { STORE_LIMITS } from '../../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../../src/kvstore/store.ts';
@@ -86,7 +87,7 @@ t.test('long keys survive export and import, even if leased or deleted', async (
     t.equal(showRange(store.range(request)), showRange(source.range(request)));
   }
   t.strictSame(store.leaseKeys(5n), source.leaseKeys(5n));
-  t.equal(store.clusterVersion(), sinceVersion('long-keys'), 'no older member joins');
+  t.equal(store.clusterVersion(), DATA_VERSIONS.oversized, 'no older member joins');
 
   // The import counted the long keys, so a downgrade is possible only once they are gone.
   const isInTheWay = (): boolean => {

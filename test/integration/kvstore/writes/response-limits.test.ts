@@ -2,8 +2,8 @@
 
 import t from 'tap';
 import { type Store, type StoreLocation, Table } from '../../../../include/kvstore.ts';
-import { sinceVersion } from '../../../../include/rpc.ts';
 import { createRandom } from '../../../../src/base/random.ts';
+import { RULE_VERSIONS } from '../../../../src/kvstore/records/replay-rules.ts';
 import { STORE_LIMITS, type StoreLimits } from '../../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../../src/kvstore/store.ts';
 import { createMemoryLocation } from '../../../../src/sim/disk/memory-base.ts';
@@ -37,7 +37,7 @@ function write(store: Store, session: number, sequence: number, acknowledged = 0
 }
 
 function raise(store: Store): void {
-  shownEntry(store, () => store.raiseClusterVersion(sinceVersion('response-limits')));
+  shownEntry(store, () => store.raiseClusterVersion(RULE_VERSIONS['response-limits']));
 }
 
 /** Creates a store with sessions, and a previous value for puts to return. */

@@ -2,9 +2,9 @@
 
 import t from 'tap';
 import { DowngradeAction, NO_TIME, Table } from '../../../../include/kvstore.ts';
-import { sinceVersion } from '../../../../include/rpc.ts';
 import { createRandom } from '../../../../src/base/random.ts';
 import { putRequest } from '../../../../src/client/requests/key-requests.ts';
+import { RULE_VERSIONS } from '../../../../src/kvstore/records/replay-rules.ts';
 import { addStamp, loadTimeBlocks, TIME_BLOCKS } from '../../../../src/kvstore/state/time-index.ts';
 import { openStore } from '../../../../src/kvstore/store.ts';
 import { createMemoryLocation } from '../../../../src/sim/disk/memory-base.ts';
@@ -19,7 +19,7 @@ function write(store, timeMs) {
 /** Returns a store in which revision 2 was written at the first time, and so on. */
 async function storeWith(minutes, location = createMemoryLocation()) {
   const store = await openStore(location);
-  store.raiseClusterVersion(sinceVersion('stamps'));
+  store.raiseClusterVersion(RULE_VERSIONS.stamps);
   for (const minute of minutes) write(store, minute * MINUTE);
   return store;
 }
@@ -84,10 +84,10 @@ t.test('lookups match a model across blocks, compactions and restarts', async (t
 
 t.test('writes under an older cluster version have no time', async (t) => {
   const store = await storeWith([10]);
-  store.downgrade({ action: DowngradeAction.Enable, version: sinceVersion('stamps') - 1 });
+  store.downgrade({ action: DowngradeAction.Enable, version: RULE_VERSIONS.stamps - 1 });
   write(store, 20 * MINUTE);
   t.strictSame(timesOf(store, [2, 3]), [NO_TIME, NO_TIME]);
-  store.raiseClusterVersion(sinceVersion('stamps'));
+  store.raiseClusterVersion(RULE_VERSIONS.stamps);
   write(store, 30 * MINUTE);
   t.strictSame(timesOf(store, [2, 3, 4]), [NO_TIME, NO_TIME, 30 * MINUTE]);
   t.strictSame(boundsAt(store, 15 * MINUTE), [1, 3]);

@@ -2,7 +2,7 @@
 
 import t from 'tap';
 import type { Store } from '../../../../include/kvstore.ts';
-import { sinceVersion } from '../../../../include/rpc.ts';
+import { RULE_VERSIONS } from '../../../../src/kvstore/records/replay-rules.ts';
 import { STORE_LIMITS } from '../../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../../src/kvstore/store.ts';
 import { eventText } from '../../../../src/sim/checks/tree-model.ts';
@@ -22,7 +22,7 @@ const REMOVALS: Record<string, (store: Store) => unknown> = {
 async function openFilled(
   home: MemoryLocation,
   limits = STEPPED,
-  version = sinceVersion('v2-stepped-removal'),
+  version = RULE_VERSIONS['v2-stepped-removal'],
 ): Promise<Store> {
   const store = await openStore(home, limits);
   store.raiseClusterVersion(version);
@@ -97,7 +97,7 @@ for (const [name, remove] of Object.entries(REMOVALS)) {
     const store = await openFilled(
       createMemoryLocation(),
       STEPPED,
-      sinceVersion('v2-stepped-removal') - 1,
+      RULE_VERSIONS['v2-stepped-removal'] - 1,
     );
     remove(store);
     t.notOk(store.v2.isRemoving());
@@ -107,7 +107,7 @@ for (const [name, remove] of Object.entries(REMOVALS)) {
 t.test('an expiry of large values takes more steps than one of small values', async (t) => {
   for (const valueBytes of [1, 20_000]) {
     const store = await openStore(createMemoryLocation(), STEPPED);
-    store.raiseClusterVersion(sinceVersion('v2-stepped-removal'));
+    store.raiseClusterVersion(RULE_VERSIONS['v2-stepped-removal']);
     const value = 'v'.repeat(valueBytes);
     for (const path of ['/a', '/b']) store.v2.write(treePut(path, value, { ttlSeconds: 1 }));
     store.v2.expire({ time: timeAt(60_000) });

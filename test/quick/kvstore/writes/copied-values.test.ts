@@ -2,7 +2,8 @@
 
 import t from 'tap';
 import type { Store } from '../../../../include/kvstore.ts';
-import { ErrorCode, sinceVersion } from '../../../../include/rpc.ts';
+import { ErrorCode } from '../../../../include/rpc.ts';
+import { RULE_VERSIONS } from '../../../../src/kvstore/records/replay-rules.ts';
 import { STORE_LIMITS } from '../../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../../src/kvstore/store.ts';
 import { createMemoryLocation } from '../../../../src/sim/disk/memory-base.ts';
@@ -22,7 +23,7 @@ const copy = (key: string) => putOp(key, '', { ignoreValue: true });
 const TOO_MUCH = [copy('a'), txnOp([], [copy('b'), copy('c')])];
 
 t.test('a transaction that would copy too much is rejected without effect', async (t) => {
-  const store = await openFilled(sinceVersion('copied-bytes-limit'));
+  const store = await openFilled(RULE_VERSIONS['copied-bytes-limit']);
   const hash = store.hash();
   t.equal(store.txn(txnOf([], TOO_MUCH)), ErrorCode.RequestTooLarge);
   const planned = txnOf([], [rangeOp('a', 'z'), ...TOO_MUCH]);
@@ -31,11 +32,11 @@ t.test('a transaction that would copy too much is rejected without effect', asyn
 });
 
 t.test('only the copies of the branch that runs count, up to the limit itself', async (t) => {
-  const store = await openFilled(sinceVersion('copied-bytes-limit'));
+  const store = await openFilled(RULE_VERSIONS['copied-bytes-limit']);
   t.match(store.txn(txnOf([], [copy('a'), copy('b'), putOp('c')], TOO_MUCH)), { succeeded: true });
 });
 
 t.test('with members of 0.2, which apply any amount, there is no limit', async (t) => {
-  const store = await openFilled(sinceVersion('copied-bytes-limit') - 1);
+  const store = await openFilled(RULE_VERSIONS['copied-bytes-limit'] - 1);
   t.match(store.txn(txnOf([], TOO_MUCH)), { succeeded: true });
 });

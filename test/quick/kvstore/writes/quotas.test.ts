@@ -11,13 +11,14 @@ import {
   Table,
   type TxnOp,
 } from '../../../../include/kvstore.ts';
-import { ErrorCode, type Feature, sinceVersion } from '../../../../include/rpc.ts';
+import { ErrorCode } from '../../../../include/rpc.ts';
 import {
   deleteQuotaRequest,
   setLimitRequest,
   setQuotaRequest,
 } from '../../../../src/client/requests/quota-requests.ts';
 import { decodeQuotas, encodeQuotas, QUOTAS_KEY } from '../../../../src/kvstore/records/quotas.ts';
+import { DATA_VERSIONS, RULE_VERSIONS } from '../../../../src/kvstore/records/replay-rules.ts';
 import { STORE_LIMITS } from '../../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../../src/kvstore/store.ts';
 import { createMemoryLocation } from '../../../../src/sim/disk/memory-base.ts';
@@ -35,7 +36,7 @@ function applied<T>(store: Store, result: T): T {
 async function openFull(location = createMemoryLocation()): Promise<Store> {
   const store = await openStore(location, LIMITS);
   applied(store, store.leaseGrant({ id: 1n, ttlSeconds: 60 }));
-  applied(store, store.raiseClusterVersion(sinceVersion('quotas')));
+  applied(store, store.raiseClusterVersion(DATA_VERSIONS.quotas));
   for (const name of '12345678')
     applied(store, store.put(putOf(`a/${name}`, '1234567', { lease: 1n })));
   applied(store, store.quotas.change(setQuotaRequest('a/', { hardKeys: 8 })));
@@ -75,7 +76,7 @@ t.test('a full quota admits the markers of a job, and nothing in their place', a
   const claim = putOp('a/claims/0/f-1', '');
   t.equal(write(delOp('a/1'), putOp('a/jobs/0/f-1', '')), 0);
   t.equal(write(claim), full, 'members of release 0.4 decide alike');
-  applied(store, store.raiseClusterVersion(sinceVersion('job-markers')));
+  applied(store, store.raiseClusterVersion(RULE_VERSIONS['job-markers']));
   t.equal(write(claim, putOp('a/attempts/0/f-1', 'f'.repeat(16)), putOp('a/delays/0/f-1', '')), 0);
   t.match(store.quotas.list(), [{ usedKeys: 11 }]);
   t.equal(write(putOp('a/claims/0/f-2', '')), full, 'there is no such job');
@@ -89,9 +90,9 @@ t.test('a job whose marker remains pays for no other key', async (t) => {
   const [job, next] = [putOp('a/jobs/1', ''), putOp('a/jobs/2', '')];
   const removal = delOp('a/jobs/1');
   /** Returns the result of the last transaction, under a full quota that has one job. */
-  const last = async (feature: Feature, ...txns: TxnOp[][]) => {
+  const last = async (rule: keyof typeof RULE_VERSIONS, ...txns: TxnOp[][]) => {
     const store = await openFull();
-    applied(store, store.raiseClusterVersion(sinceVersion(feature)));
+    applied(store, store.raiseClusterVersion(RULE_VERSIONS[rule]));
     const results = [[delOp('a/1'), job], ...txns].map((ops) =>
       applied(store, store.txn(txnOf([], ops))),
     );
@@ -161,7 +162,7 @@ t.test('a downgrade leaves neither a quota nor one of its errors in the store', 
   const downgrade = () =>
     applied(
       store,
-      store.downgrade({ action: DowngradeAction.Enable, version: sinceVersion('quotas') - 1 }),
+      store.downgrade({ action: DowngradeAction.Enable, version: DATA_VERSIONS.quotas - 1 }),
     );
   t.equal(put(), ErrorCode.QuotaExceeded);
   t.equal(downgrade(), ErrorCode.DowngradeHasQuotas);
