@@ -113,8 +113,8 @@ export class PeerDialer {
 }
 
 /**
- * Opens the dialer with which a member makes requests to a member of release 0.2, if clients need
- * TLS and peers are not verified. That release has no Member role, so it must connect as a client.
+ * Opens the dialer with which a server connects to a node in the Client role, if clients need TLS
+ * and peers are not verified.
  *
  * @returns undefined if the peer transport also satisfies the requirements for clients
  * @throws KvorumError BadCredentials

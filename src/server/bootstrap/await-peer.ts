@@ -49,10 +49,7 @@ export type VacantPort = {
 };
 
 /** Returns the error with which a server responds to another replica's probe. */
-export type RespondToProbe = (
-  observations: PortObservations,
-  callerVersion?: number,
-) => KvorumError;
+export type RespondToProbe = (observations: PortObservations) => KvorumError;
 
 const NO_MEMBER: RespondToProbe = () => new KvorumError(ErrorCode.MemberNotFound);
 
@@ -93,7 +90,7 @@ export async function openVacantPort(
         connection.onFrame = (_connection, type, _id, buffer, start, end) => {
           const hello = readHello(type, buffer, start, end);
           checkTlsRole(hello, accepted, { tls });
-          if (isProbe(hello)) throw respond(observations(), hello.version);
+          if (isProbe(hello)) throw respond(observations());
           rejectClient(hello, describeWait());
           connection.close();
           if (hello.role !== ConnectionRole.Peer || hello.targetId === NO_NODE) return;

@@ -1,6 +1,6 @@
 /**
  * The `forced` file of a data directory: a format line, and then each `--force-token` that was
- * used, as one JSON string per line. Release 0.3 keeps the format line, and matches no token to it.
+ * used, as one JSON string per line.
  */
 
 import { writeFileAtomically } from '../../node/start/directory-files.ts';

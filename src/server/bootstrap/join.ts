@@ -11,7 +11,7 @@
 
 import type { MembersReply } from '../../../include/client.ts';
 import type { ClusterConfig, NodeId } from '../../../include/node.ts';
-import { ErrorCode, supports } from '../../../include/rpc.ts';
+import { ErrorCode } from '../../../include/rpc.ts';
 import { ServerError } from '../../../include/server.ts';
 import { hasCode, ignoreCode } from '../../base/errors.ts';
 import { formatEndpoint } from '../../client/routing/endpoint.ts';
@@ -80,8 +80,7 @@ function findListed(
 }
 
 /**
- * Lists this server's own member. Members of release 0.2 close the connection on this login, so it
- * is tried only after the cluster has asked for authentication.
+ * Lists this server's own member.
  *
  * @param clusterId the id that a peer has revealed, or 0n
  * @returns undefined if the cluster does not reveal a member at this address
@@ -130,10 +129,7 @@ async function identifyByDials(
     if (hello === undefined) break;
     try {
       const listed = await listAsJoiner(settings, hello.clusterId);
-      if (listed !== undefined) return findListed(listed, settings);
-      // Older releases cannot confirm the member, so only the cluster has been checked.
-      if (supports(hello.version, 'joiner-lookup')) return undefined;
-      return { ...joinedAs(hello.targetId, hello.clusterId, settings), hasRunBefore: true };
+      return listed && findListed(listed, settings);
     } catch (cause) {
       if (!hasCode(cause, ErrorCode.Unreachable)) throw cause;
       rejectedIds.push(hello.clusterId);

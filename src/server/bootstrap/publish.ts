@@ -1,13 +1,12 @@
 /**
  * Writes a running member's name and advertised URLs to the member list. A name marks a member as
- * started. While the cluster has members of an older release, the list cannot hold URLs, so they
- * are published once the upgrade is complete.
+ * started. The list holds URLs only once the leader has recorded incarnations, so they may need a
+ * second attempt.
  */
 
 import type { Member, MemberUpdate } from '../../../include/client.ts';
 import type { NodeId } from '../../../include/node.ts';
 import type { Placement } from '../../../include/placement.ts';
-import { supports } from '../../../include/rpc.ts';
 import type { ServerConfig } from '../../../include/server.ts';
 import { urlsOf } from '../../base/member-urls.ts';
 import { fullPlacement } from '../../base/placement.ts';
@@ -27,26 +26,20 @@ export function publishAttributes(attributes: Attributes, member: RunningMember)
   let isLogged = false;
   return repeatUntilDone(member, 'not named', async (client) => {
     const isDone = await tryPublish(attributes, member.id, client);
-    // URLs may have to wait for an upgrade, but the name and the client port are listed now.
+    // URLs may have to wait, but the name and the client port are listed now.
     if (!isLogged) member.log.info('member published');
     isLogged = true;
     return isDone;
   });
 }
 
-/** Publishes the member's zone and priority, once the cluster version allows it. */
+/** Publishes the member's zone and priority. Retries until done or stopped. */
 export function publishPlacement(placement: Placement, member: RunningMember): Promise<void> {
-  let isLogged = false;
   return repeatUntilDone(member, 'zone and priority not published', async (client) => {
     const own = (await client.members()).members.find(({ id }) => id === member.id);
     if (own === undefined) return false;
     const [listed, wanted] = [fullPlacement(own), fullPlacement({ ...own, ...placement })];
     if (listed.zone === wanted.zone && listed.leaderPriority === wanted.leaderPriority) return true;
-    if (!supports(await client.clusterVersion(), 'placement')) {
-      if (!isLogged) member.log.info('zone and priority wait until the cluster version is 0.4');
-      isLogged = true;
-      return false;
-    }
     await client.updateMember(member.id, placement);
     member.log.info('zone and priority published', wanted);
     return true;
@@ -67,9 +60,7 @@ async function tryPublish(
   const isNamed = own.name === name && (clientPort === undefined || own.clientPort === clientPort);
   const urls = changedUrls(attributes, own);
   if (isNamed && urls === undefined) return true;
-  const holdsUrls = supports(await client.clusterVersion(), 'member-urls');
-  if (isNamed && !holdsUrls) return false;
-  const update = { name, ...(clientPort && { clientPort }), ...(holdsUrls && urls) };
+  const update = { name, ...(clientPort && { clientPort }), ...urls };
   const updated = (await client.updateMember(id, update)).members.find(isOwn);
   return updated === undefined || changedUrls(attributes, updated) === undefined;
 }

@@ -6,8 +6,7 @@
  *
  * While that data is being moved aside, a second line names the target: `moving set-aside-TIME`.
  *
- * `member` follows a format line. `removed` has none, which also means format 1, because release
- * 0.3 reads any other text as `member`.
+ * `member` follows a format line. `removed` has none, which also means format 1.
  */
 
 import { existsSync, renameSync, rmSync } from 'node:fs';

@@ -6,13 +6,7 @@
  */
 
 import { NO_LOG } from '../../../include/log.ts';
-import {
-  ConnectionRole,
-  ErrorCode,
-  KvorumError,
-  PROTOCOL_VERSION,
-  supports,
-} from '../../../include/rpc.ts';
+import { ConnectionRole, ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import type { ServerConfig, ServerUrl } from '../../../include/server.ts';
 import { FOUNDING_WAIT_MS } from '../../../include/standing.ts';
 import { createSystemClock } from '../../base/clock.ts';
@@ -27,9 +21,6 @@ import type { ReplicaState } from './replica-state.ts';
 /** Milliseconds that another replica has to respond to a probe. */
 const PROBE_TIMEOUT_MS = 5_000;
 
-/** Up to 0.6, vacancy is MemberNotFound with this text after the address. */
-const VACANT_SUFFIX = ' is vacant';
-
 /** What a replica is, as far as founding a cluster is concerned. */
 export type Probed =
   | { readonly state: 'vacant' | 'removed' | 'running'; readonly endpoint: string }
@@ -40,7 +31,6 @@ export function probeResponse(
   own: ServerUrl,
   stored: ReplicaState | undefined,
   { listenedMs, firstPeer }: PortObservations,
-  callerVersion: number = PROTOCOL_VERSION,
 ): KvorumError {
   const name = endpointOf(own).toLowerCase();
   if (stored === 'removed') return new KvorumError(ErrorCode.MemberRemoved, `${name} was removed`);
@@ -57,18 +47,15 @@ export function probeResponse(
   if (listenedMs < FOUNDING_WAIT_MS) {
     return new KvorumError(ErrorCode.Unreachable, `${name} has only just started`);
   }
-  if (supports(callerVersion, 'vacant-code')) return new KvorumError(ErrorCode.ReplicaVacant, name);
-  return new KvorumError(ErrorCode.MemberNotFound, `${name}${VACANT_SUFFIX}`);
+  return new KvorumError(ErrorCode.ReplicaVacant, name);
 }
 
 /** Interprets the error that a probe of `url` ended with. */
 export function readProbeResponse(url: ServerUrl, { code, message }: KvorumError): Probed {
   const endpoint = endpointOf(url);
   if (code === ErrorCode.MemberRemoved) return { state: 'removed', endpoint };
-  const hasCode = code === ErrorCode.ReplicaVacant;
-  if (!hasCode && code !== ErrorCode.MemberNotFound) return { state: 'unknown', reason: message };
-  const expected = `${endpoint.toLowerCase()}${hasCode ? '' : VACANT_SUFFIX}`;
-  if (message === expected) return { state: 'vacant', endpoint };
+  if (code !== ErrorCode.ReplicaVacant) return { state: 'unknown', reason: message };
+  if (message === endpoint.toLowerCase()) return { state: 'vacant', endpoint };
   return { state: 'unknown', reason: `another server responds at ${endpoint} (${message})` };
 }
 

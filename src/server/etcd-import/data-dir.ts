@@ -15,7 +15,6 @@ import {
   findOldNodeDir,
   isNodeDir,
   nodeDirOf,
-  removeDowngradeLink,
   shutOutEtcd,
   snapAsideOf,
   walDirOf,
@@ -98,7 +97,6 @@ export function claimDataDir(config: ServerConfig, nodeDir: string, log: Log): v
   try {
     const path = shutOutEtcd(etcdDir);
     if (path !== undefined) log.info("moved etcd's database aside", { path });
-    removeDowngradeLink(etcdDir);
   } catch (cause) {
     log.warn('cannot write to member/ in the data directory', { reason: String(cause) });
   }

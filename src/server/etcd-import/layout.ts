@@ -11,17 +11,16 @@
  * text file keeps etcd from serving old data or none, and a copy of `member/snap/db` fails.
  *
  * Releases before 0.3 stored the node's files in the data directory itself or, after an import, in
- * `kvorum/`. They stay there, so that a downgrade finds them. Two anchor files, one with them and
- * one in `member/`, reveal that `member/` has been removed or replaced.
+ * `kvorum/`. They stay there. Two anchor files, one with them and one in `member/`,
+ * reveal that `member/` has been removed or replaced.
  *
  * Otherwise nothing is stored outside `member/`, because some runbooks require an empty directory
  * once that is gone.
  */
 
-import { existsSync, lstatSync, readlinkSync, renameSync, unlinkSync } from 'node:fs';
+import { existsSync, lstatSync, readlinkSync, renameSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { ServerError } from '../../../include/server.ts';
-import { syncDirectoryNow } from '../../base/sync-directory.ts';
 import { makeDirectory, writeFileAtomically } from '../../node/start/directory-files.ts';
 
 const ANCHOR_NAME = 'anchor';
@@ -85,14 +84,6 @@ export function findOldNodeDir(dataDir: string): string | undefined {
 export function isDowngradeLink(path: string): boolean {
   const isLink = lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() === true;
   return isLink && readlinkSync(path) === LINK_TARGET;
-}
-
-/** Removes that link. @throws file system errors */
-export function removeDowngradeLink(dataDir: string): void {
-  const link = join(dataDir, OLD_IMPORT_NAME);
-  if (!isDowngradeLink(link)) return;
-  unlinkSync(link);
-  syncDirectoryNow(dataDir);
 }
 
 /**
