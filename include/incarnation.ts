@@ -23,7 +23,7 @@ import type { ClusterIds, Evidence } from './standing.ts';
 /** A random 48-bit number that identifies one data directory, or one cluster. */
 export type Incarnation = number;
 
-/** No incarnation: the member runs an older release, or nothing is recorded yet. */
+/** No incarnation: nothing is recorded yet. */
 export const NO_INCARNATION = 0;
 
 /** The largest incarnation. */
@@ -63,8 +63,6 @@ export type Introduction = DirectoryClaim & {
   readonly isUpgraded: boolean;
   /** The incarnation that the sender has recorded for the receiver, or NO_INCARNATION. */
   readonly recorded: Incarnation;
-  /** Only between members of protocol version 7 or later. */
-  readonly evidence?: Evidence;
-  /** Only between members of protocol version 8 or later. */
-  readonly ids?: ClusterIds;
+  readonly evidence: Evidence;
+  readonly ids: ClusterIds;
 };

@@ -37,16 +37,11 @@ export function protocolVersionOf(name: string): number {
   return known?.protocolVersion ?? 0;
 }
 
-/** Returns whether a cluster can be downgraded to a protocol version: that of an older release. */
+/** Returns whether a logged downgrade is valid: its version is that of an older release. */
 export function isDowngradeTarget(version: number, clusterVersion: number): boolean {
   return (
     version < clusterVersion && MINOR_RELEASES.some((each) => each.protocolVersion === version)
   );
-}
-
-/** Returns the newest release that a cluster of this version can be downgraded to, if any. */
-export function previousRelease(clusterVersion: number): MinorRelease | undefined {
-  return MINOR_RELEASES.findLast(({ protocolVersion }) => protocolVersion < clusterVersion);
 }
 
 /** Returns the oldest release that supports this cluster version, or else the current release. */

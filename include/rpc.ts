@@ -179,7 +179,7 @@ export const ConnectionRole = {
   Peer: 1,
   /** A member that streams a snapshot. */
   Snapshot: 2,
-  /** A member, or a joining server, that makes requests over the peer transport. Version 6. */
+  /** A member, or a joining server, that makes requests over the peer transport. */
   Member: 3,
 } as const;
 /** One of the values of ConnectionRole. */
@@ -217,9 +217,9 @@ export type Hello = {
   readonly nodeId: NodeId;
   /** The intended receiver; NO_NODE for any node. */
   readonly targetId: NodeId;
-  /** Only in the response to a peer that supports 'incarnations'. */
+  /** Only in the response to a peer. */
   readonly introduction?: Introduction;
-  /** Only in the response to a client that supports 'standing'. */
+  /** Only in the response to a client. */
   readonly lineage?: Lineage;
 };
 

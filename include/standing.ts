@@ -91,8 +91,8 @@ export type Evidence = {
   readonly isBlank: boolean;
   /** The sender has a conflict. */
   readonly isStopped: boolean;
-  /** 0, and ignored. A member of 0.4 names a rival history here, and its peers of 0.4 stop. */
-  readonly rival: number;
+  /** 0, and ignored. */
+  readonly reserved: number;
   /** Oldest first. */
   readonly ancestors: readonly Ancestor[];
 };

@@ -76,7 +76,7 @@ export function encodeConfiguration(configuration: Configuration): Buffer {
   return Buffer.concat(parts);
 }
 
-/** Returns the configuration without what release 0.3 added, which older ones cannot decode. */
+/** Returns the configuration in the stored form of cluster versions without incarnations. */
 export function forOlderRelease(configuration: Configuration): Configuration {
   return withoutUrls(withoutIncarnations(configuration));
 }

@@ -71,7 +71,7 @@ export function withPlacement(record: MemberRecord, change: Placement): MemberRe
   };
 }
 
-/** Returns whether any member has a zone or a priority. Releases before 0.4 cannot decode them. */
+/** Returns whether any member has a zone or a priority. */
 export function usesPlacement({ roster }: Configuration): boolean {
   return roster?.members.some(hasPlacement) ?? false;
 }

@@ -2,7 +2,7 @@
 
 import { FOUNDING_WAIT_MS } from '../../include/node.ts';
 import { isAlone, isMember } from '../base/configuration.ts';
-import { hasIncarnations, type NodeOptions } from './options.ts';
+import type { NodeOptions } from './options.ts';
 import type { Founding } from './peers/first-election.ts';
 import { shareHost } from './peers/roster.ts';
 import { lastIndex, type Raft } from './raft/raft.ts';
@@ -26,7 +26,7 @@ export async function planFounding(
   // A force flag that has stayed set forces nothing once other members have joined.
   const isForced = options.forcesNewCluster === true && isAlone(configuration, raft.id);
   const isFounding = isEmpty || isJustRestored || isForced;
-  if (!hasIncarnations(options) || !isFounding) return undefined;
+  if (!isFounding) return undefined;
   const waitMs = options.isStandalone ? 0 : (options.foundingWaitMs ?? FOUNDING_WAIT_MS);
   if (raft.claim?.isRejoining === true) return { waitMs };
   if (!isEmpty) return { waitMs, silenceRemedy: isJustRestored ? RESTORED_REMEDY : undefined };

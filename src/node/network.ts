@@ -25,13 +25,10 @@ import {
 import {
   CloseReason,
   ConnectionRole,
-  ErrorCode,
   FrameType,
-  type KvorumError,
   PEER_SILENCE_MAX_MS,
   type Redirect,
   type RelayedClient,
-  supports,
 } from '../../include/rpc.ts';
 import type { TlsNodeSettings } from '../../include/tls.ts';
 import { assert } from '../base/assert.ts';
@@ -42,7 +39,6 @@ import { hardMemoryBudget, memoryBudget } from '../base/memory.ts';
 import { counter } from '../base/metrics.ts';
 import type { Random } from '../base/random.ts';
 import type { Store } from '../kvstore/store.ts';
-import { introductionFor } from '../rpc/codecs/introduction.ts';
 import type { Connection } from '../rpc/connections/connection.ts';
 import { type DialCallbacks, dial, type OpenStream } from '../rpc/connections/dial.ts';
 import type { Introducer } from '../rpc/connections/handshake.ts';
@@ -426,29 +422,23 @@ export class Network {
       log,
       introducer: this.#introducer(),
       onMessage: this.#receive,
-      onRestored: (restoredId) => this.#followRestore(restoredId),
-      onRejected: (_id, error) => this.#handleRejection(error),
       onOnline: (peer) => {
         this.#locator.announce();
         this.#member?.peerReachable(peer);
       },
-      onOffline: (peer, reason, error) => {
-        this.#handleRejection(error);
-        this.#hintLost(peer, reason);
-      },
+      onOffline: (peer, reason) => this.#hintLost(peer, reason),
     });
   }
 
   /** Links are created before the member is attached, and dial only afterwards. */
-  #introducer(): Introducer | undefined {
-    const { protocolVersion, clusterId } = this.#options;
-    if (!supports(protocolVersion, 'incarnations')) return undefined;
+  #introducer(): Introducer {
+    const { clusterId, onRestored } = this.#options;
     const guard = () => this.#member!.cluster.incarnationGuard;
-    const checkRestored = (peer: Introduction | undefined): void => {
-      if (peer?.ids?.bornId === clusterId) this.#followRestore(peer.ids.clusterId);
+    const checkRestored = ({ ids }: Introduction): void => {
+      if (ids.bornId === clusterId && guard().handleRestoredPeer()) onRestored?.(ids.clusterId);
     };
     return {
-      introduce: (id) => introductionFor(protocolVersion, guard().introduce(id)),
+      introduce: (id) => guard().introduce(id),
       receiveIntroduction: (id, introduction, ...contact) => {
         checkRestored(introduction);
         guard().handleIntroduction(id, introduction, ...contact);
@@ -460,12 +450,7 @@ export class Network {
     };
   }
 
-  #followRestore(restoredId: bigint): void {
-    if (this.#member?.cluster.incarnationGuard.handleRestoredPeer())
-      this.#options.onRestored?.(restoredId);
-  }
-
-  /** A new cluster must get its identity even if a member of nodes.conf never starts. */
+  /** A new cluster gets this release's version even if a member of nodes.conf never starts. */
   #assumedVersion(): number {
     return this.#member?.cluster.incarnationGuard.isClusterNew ? this.#options.protocolVersion : 0;
   }
@@ -478,16 +463,6 @@ export class Network {
     this.transport.traffic.received(message);
     this.#member?.receive(message);
   };
-
-  /**
-   * An error names no history, so it proves a removal only in a cluster whose members may be too
-   * old to show evidence. Otherwise the link dials again, and the introductions decide.
-   */
-  #handleRejection(error: KvorumError | undefined): void {
-    if (error?.code !== ErrorCode.MemberRemoved) return;
-    if (!supports(this.#options.store.clusterVersion(), 'standing'))
-      this.#member?.options.onRemoved();
-  }
 
   #statuses(): PeerStatus[] {
     const raft = this.#member?.raft;

@@ -22,7 +22,7 @@ import {
   TICK_MS,
   UNCOMMITTED_BYTES_MAX,
 } from '../../include/node.ts';
-import { ErrorCode, KvorumError, PROTOCOL_VERSION, supports } from '../../include/rpc.ts';
+import { ErrorCode, KvorumError, PROTOCOL_VERSION } from '../../include/rpc.ts';
 import { hasCode, messageOf } from '../base/errors.ts';
 import { detectMemoryBytes, memoryBudget } from '../base/memory.ts';
 import { anonymousBytes } from '../base/memory-use.ts';
@@ -44,18 +44,12 @@ import { createMeasuredDisk } from './metrics/measured-disk.ts';
 import { NodeMetrics } from './metrics/node-metrics.ts';
 import { measureRuntime } from './metrics/runtime-families.ts';
 import { Network } from './network.ts';
-import {
-  hasIncarnations,
-  type MemberAddress,
-  type NodeMachine,
-  type NodeOptions,
-} from './options.ts';
+import type { MemberAddress, NodeMachine, NodeOptions } from './options.ts';
 import { nodeOf } from './peers/nodes-conf.ts';
 import { recordOf, rosterOfNodes } from './peers/roster.ts';
 import { createRaft, type Raft } from './raft/raft.ts';
 import { type Node, type StartRun, type StopOptions, startRestartable } from './restarts.ts';
 import { openDataDirectory } from './start/data-directory.ts';
-import { planRollback } from './start/incarnation.ts';
 import { readLeaseOptions } from './start/read-lease-options.ts';
 import { reportStart } from './start/report-start.ts';
 import { removedFault } from './start/start-checks.ts';
@@ -286,10 +280,9 @@ function createCore(
   random: Random,
 ): Raft {
   const { heartbeatMs = HEARTBEAT_MS, electionMs = ELECTION_MS } = options;
-  const claim = hasIncarnations(options) ? directory.incarnation() : undefined;
   return createRaft({
     id: options.id,
-    ...(claim === undefined ? {} : { claim }),
+    claim: directory.incarnation()!,
     snapshot: recovered.snapshot,
     hardState: recovered.hardState,
     entries: recovered.entries,
@@ -317,21 +310,14 @@ async function stopNode(
   network: Network,
   storage: NodeStorage,
   { handsOver = true }: StopOptions = {},
-  onClosed: () => void = () => {},
+  onClosed?: () => void,
 ): Promise<void> {
   const { log } = member.options;
   log.info('node stopping', {});
   if (handsOver) await handOver(member);
   member.stop();
   await network.close();
-  const { store, wal, directory } = storage;
-  const truncateLog = member.isInstalling ? undefined : planRollback(member.raft, store, wal);
-  const dropsIncarnations =
-    truncateLog !== undefined && !supports(store.clusterVersion(), 'incarnations');
-  await closeStorage(storage, truncateLog, () => {
-    if (dropsIncarnations && wal.pendingBytes === 0) directory.saveFormat(false);
-    onClosed();
-  });
+  await closeStorage(storage, onClosed);
   log.info('node stopped', {});
 }
 

@@ -10,7 +10,6 @@ import type {
   NodeId,
   ReadMode,
 } from '../../include/node.ts';
-import { PROTOCOL_VERSION, supports } from '../../include/rpc.ts';
 import type { Clock } from '../base/clock.ts';
 import type { Random } from '../base/random.ts';
 import type { Store } from '../kvstore/store.ts';
@@ -73,7 +72,7 @@ export type NodeOptions = Pick<NetworkOptions, 'tls' | 'secret' | 'limits' | 'li
    */
   readonly onRestored?: (clusterId: bigint) => void;
   readonly version: string;
-  /** Default: PROTOCOL_VERSION. A lower version makes the node behave like an older release. */
+  /** Default: PROTOCOL_VERSION. WIRE_VERSION_MIN makes the node pose as the previous release. */
   readonly protocolVersion?: number;
   readonly clock: Clock;
   /** A logger without `setLevel` receives every event and does its own filtering. */
@@ -131,8 +130,3 @@ export type NodeMachine = {
   /** Starts collecting runtime metrics. */
   readonly measureRuntime: () => RuntimeMeter;
 };
-
-/** Returns whether the node's protocol version supports incarnations. */
-export function hasIncarnations({ protocolVersion = PROTOCOL_VERSION }: NodeOptions): boolean {
-  return supports(protocolVersion, 'incarnations');
-}

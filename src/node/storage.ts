@@ -5,7 +5,7 @@ import type { Random } from '../base/random.ts';
 import type { Store } from '../kvstore/store.ts';
 import { withPlaceCheck } from './disk/directory-pin.ts';
 import { ShortageRetry, withShortageRetry } from './disk/shortage-retry.ts';
-import { hasIncarnations, type NodeMachine, type NodeOptions } from './options.ts';
+import type { NodeMachine, NodeOptions } from './options.ts';
 import { firstConfiguration } from './peers/roster.ts';
 import { generateReplacement } from './standing/own-incarnation.ts';
 import type { DataDirectory } from './start/data-directory.ts';
@@ -46,7 +46,7 @@ export async function openStorage(
   let store: Store | undefined;
   try {
     const options = { ...given, forcesNewCluster: !isJustForced && isForceDue(given, directory) };
-    if (hasIncarnations(options)) ensureIncarnation(directory, random, hasRunBefore);
+    ensureIncarnation(directory, random, hasRunBefore);
     store = withStoreCheck(await machine.openStore(directory.path, diskRetry), directory, onFatal);
     directory.checkInPlace();
     const disk = withShortageRetry(withPlaceCheck(machine.disk, directory.checkInPlace), diskRetry);
@@ -171,17 +171,14 @@ function logSetAside(log: NodeOptions['log'], reason: string, path: string): voi
 /**
  * Closes the node's files. The store closes first, because the WAL already holds what it flushes.
  *
- * @param onFlushed called when the store is closed and the WAL is still open
  * @param onClosed called when both are closed, before the directory is unlocked
  */
 export async function closeStorage(
   { directory, diskRetry, wal, store }: NodeStorage,
-  onFlushed?: () => void,
   onClosed?: () => void,
 ): Promise<void> {
   diskRetry.close();
   await store.close();
-  onFlushed?.();
   await new Promise<void>((resolve) => wal.close(resolve));
   try {
     onClosed?.();

@@ -25,11 +25,12 @@ import {
   writeHello,
   writePing,
 } from '../../src/rpc/codecs/connection.ts';
+import { writeIntroduction } from '../../src/rpc/codecs/introduction.ts';
 import { writeMessage } from '../../src/rpc/codecs/raft.ts';
 import { writeReport } from '../../src/rpc/codecs/report.ts';
 import { type ProcessCluster, startCluster } from '../support/cluster/processes.ts';
+import { PLAIN_INTRODUCTION } from '../support/rpc/introduction.ts';
 import { CLIENT_HELLO, RawClient } from '../support/rpc/raw-client.ts';
-import { until } from '../support/wait.ts';
 
 const NON_MEMBER = 100;
 const ABSURD_TERM = 2 ** 48 - 2;
@@ -46,13 +47,16 @@ function portOf(cluster: ProcessCluster, id: number): number {
 /** Connects to node `to` as `from`, and waits until the HELLO is accepted or rejected. */
 async function claim(cluster: ProcessCluster, from: number, to: number): Promise<RawClient> {
   const { clusterId } = await statusOf(cluster, to);
-  return RawClient.greet(portOf(cluster, to), {
+  const peer = await RawClient.greet(portOf(cluster, to), {
     version: PROTOCOL_VERSION,
     role: ConnectionRole.Peer,
     clusterId,
     nodeId: from,
     targetId: to,
   });
+  const introduction = { ...PLAIN_INTRODUCTION, ids: { clusterId, bornId: 0n } };
+  if (peer.lastError === undefined) peer.write((writer) => writeIntroduction(writer, introduction));
+  return peer;
 }
 
 /** Sends messages and waits until the node has read them. */
@@ -167,8 +171,6 @@ t.test('a connection that claims a member ID does not displace the member', asyn
 t.test('a non-member cannot raise an alarm', async (t) => {
   const cluster = await startCluster(t);
   const { nodeId: leader } = await cluster.leader();
-  // Alarms need cluster version 2.
-  await until(async () => (await statusOf(cluster, leader)).clusterVersion >= 2);
   const nonMember = await claim(cluster, NON_MEMBER, leader);
   const alarm = { nodeId: NON_MEMBER, kind: 1, action: 1 } as const;
   nonMember.write((writer) => writeReport(writer, { type: FrameType.AlarmSet, body: alarm }));

@@ -1,5 +1,5 @@
 /**
- * `kvorum downgrade validate|enable|cancel`: downgrades a cluster to an earlier release.
+ * `kvorum downgrade validate|enable|cancel`: downgrades a cluster to the previous release.
  *
  * Source: etcdctl 3.6 downgrade.
  */
@@ -7,8 +7,13 @@
 import { ETCD_VERSION, etcdRelease } from '../../../include/gateway.ts';
 import { DowngradeAction } from '../../../include/kvstore.ts';
 import type { NodeId } from '../../../include/node.ts';
-import { previousRelease, protocolVersionOf, releaseOf } from '../../../include/release.ts';
-import { ErrorCode, KvorumError, PROTOCOL_VERSION } from '../../../include/rpc.ts';
+import { protocolVersionOf, releaseOf } from '../../../include/release.ts';
+import {
+  ErrorCode,
+  KvorumError,
+  PROTOCOL_VERSION,
+  WIRE_VERSION_MIN,
+} from '../../../include/rpc.ts';
 import { ignoreRequestError } from '../../base/errors.ts';
 import { commandArguments } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
@@ -18,8 +23,8 @@ import { rejectArguments } from '../line/errors.ts';
 /** The etcd minor version that kvorum emulates, and the previous one. */
 const { minor, previousMinor } = etcdRelease(ETCD_VERSION)!;
 
-/** The target version in the help's examples. */
-const PREVIOUS_RELEASE = previousRelease(PROTOCOL_VERSION)!.name;
+/** The only release that a cluster can be downgraded to. */
+const PREVIOUS_RELEASE = releaseOf(WIRE_VERSION_MIN).name;
 
 type Subcommand = 'validate' | 'enable' | 'cancel';
 
@@ -30,7 +35,7 @@ const ACTIONS: Readonly<Record<Subcommand, DowngradeAction>> = {
 };
 
 export const command: Command = defineCommand({
-  summary: 'downgrade the cluster to an earlier release',
+  summary: 'downgrade the cluster to the previous release',
   usage: '<command>',
   json: 'messages',
   examples: [`kvorum downgrade validate ${PREVIOUS_RELEASE}`],
@@ -73,7 +78,7 @@ function actionCommand(word: Subcommand, summary: string): Command {
   });
 }
 
-/** A member that misses the downgrade can neither run the earlier release nor talk to it. */
+/** A member that misses the downgrade can neither run the previous release nor talk to it. */
 function offlineWarning(id: NodeId): string {
   const remedy = 'start it with this release before you downgrade any member';
   return `Warning: node ${id} is offline and has not stored the downgrade: ${remedy}\n`;
@@ -89,9 +94,13 @@ function readTarget(text: string, isEtcdVersion: boolean): number {
     rejectArguments('etcdserver: wrong downgrade target version format');
   }
   const isBefore = text === previousMinor || text.startsWith(`${previousMinor}.`);
-  const etcds = isBefore ? (previousRelease(PROTOCOL_VERSION)?.protocolVersion ?? 0) : 0;
-  const version = isEtcdVersion ? etcds : protocolVersionOf(text);
+  if (isEtcdVersion && isBefore) return WIRE_VERSION_MIN;
+  const version = isEtcdVersion ? 0 : protocolVersionOf(text);
   if (version === 0) throw new KvorumError(ErrorCode.DowngradeTargetInvalid);
+  if (version < WIRE_VERSION_MIN) {
+    const reason = `cannot downgrade to ${text}: the only target is ${PREVIOUS_RELEASE}`;
+    throw new KvorumError(ErrorCode.DowngradeTargetInvalid, reason);
+  }
   return version;
 }
 

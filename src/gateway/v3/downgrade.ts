@@ -6,8 +6,13 @@
 import { type EtcdRelease, GrpcCode } from '../../../include/gateway.ts';
 import { DowngradeAction } from '../../../include/kvstore.ts';
 import type { NodeStatus } from '../../../include/node.ts';
-import { previousRelease } from '../../../include/release.ts';
-import { ErrorCode, FrameType, KvorumError, PROTOCOL_VERSION } from '../../../include/rpc.ts';
+import {
+  ErrorCode,
+  FrameType,
+  KvorumError,
+  PROTOCOL_VERSION,
+  WIRE_VERSION_MIN,
+} from '../../../include/rpc.ts';
 import type {
   DowngradeInfo,
   DowngradeRequest,
@@ -29,7 +34,7 @@ export async function handleDowngrade(
   }
   const isCancel = known === DowngradeAction.Cancel;
   if (isCancel) await requireDowngrade(node, release, call);
-  const body = { action: known, version: isCancel ? 0 : await targetOf(node, release, target) };
+  const body = { action: known, version: isCancel ? 0 : targetOf(release, target) };
   const reply = await node.request({ type: FrameType.Downgrade, body }, call);
   const minor = reply.clusterVersion < PROTOCOL_VERSION ? release.previousMinor : release.minor;
   // etcd 3.5 includes the patch level.
@@ -59,13 +64,12 @@ async function requireDowngrade(
 }
 
 /** Returns the kvorum protocol version that corresponds to an etcd target version. */
-async function targetOf(node: NodeClient, release: EtcdRelease, version: string): Promise<number> {
+function targetOf(release: EtcdRelease, version: string): number {
   const minor = /^(\d+\.\d+)(?:\.\d+\S*)?$/.exec(version)?.[1];
   if (minor === undefined) {
     const reason = 'etcdserver: wrong downgrade target version format';
     throw new RpcError(GrpcCode.InvalidArgument, reason);
   }
   if (minor !== release.previousMinor) throw new KvorumError(ErrorCode.DowngradeTargetInvalid);
-  const { clusterVersion } = await node.status();
-  return previousRelease(clusterVersion)?.protocolVersion ?? 0;
+  return WIRE_VERSION_MIN;
 }

@@ -2,9 +2,8 @@
  * Compacts the Raft log in memory and on disk (Raft thesis 5.1). Memory keeps a short tail, and the
  * WAL a longer one for lagging followers. Both keep all that the store has not made durable.
  *
- * A downgrade discards all earlier entries, because members of the older release could not read
- * them. Nor could they read all data that was compacted earlier, so that must be removed from the
- * tables first. Until both are done, members of the older release are refused.
+ * A downgrade discards all earlier entries, because members of the previous release could not read
+ * them. Until that is done, those members are refused.
  */
 
 import type { Limits } from '../../../include/limits.ts';
@@ -16,7 +15,6 @@ import {
   type SnapshotMeta,
   TRIM_INTERVAL_MS,
 } from '../../../include/node.ts';
-import { supports } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
 import { memoryBudget } from '../../base/memory.ts';
@@ -190,19 +188,11 @@ export class LogTrim {
   #trimToBarrier(indexMax: LogIndex): void {
     const { raft, store } = this.#options;
     if (!store.isDowngrading()) this.#barrierIndex = 0;
-    else if (this.#barrierIndex === 0 && isReadableLater(raft, store)) {
+    else if (this.#barrierIndex === 0) {
       // Set once: a barrier that followed the applied index would never be reached under load.
       this.#barrierIndex = store.applied().index;
     }
     if (core.startIndex(raft) >= this.#barrierIndex) return;
     core.compact(raft, Math.min(this.#barrierIndex, indexMax));
   }
-}
-
-/** Returns whether an older release can read the store and every entry that is not applied yet. */
-function isReadableLater(raft: core.Raft, store: Store): boolean {
-  const { configuration } = store.applied();
-  const incarnations = configuration.incarnations ?? raft.configuration.incarnations;
-  if (incarnations !== undefined && !supports(store.clusterVersion(), 'incarnations')) return false;
-  return store.compactedPhysically() === store.compactRevision();
 }

@@ -32,7 +32,7 @@ import {
   type ReplyHeader,
 } from '../../../include/rpc.ts';
 import type { Clock } from '../../base/clock.ts';
-import { hasPlacement, usesPlacement, voterRecords, zoneWarnings } from '../../base/placement.ts';
+import { voterRecords, zoneWarnings } from '../../base/placement.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import { hasCaughtUp } from '../peers/catch-up.ts';
 import { recordOf, wasRemoved, withInitialUrls } from '../peers/roster.ts';
@@ -67,7 +67,7 @@ export type MembershipOptions = {
   readonly transport: Transport;
   readonly transfers: LeaderTransfers;
   readonly successors: Successors;
-  readonly versions: Pick<Versions, 'admitsFeature'>;
+  readonly versions: Pick<Versions, 'raiseToFloor'>;
   readonly metrics: NodeMetrics;
   /** Maximum number of permanent learners. */
   readonly learnersMax: number;
@@ -131,7 +131,7 @@ export class Membership {
     const { raft, redirect, metrics, versions, learnersMax } = this.#options;
     if (raft.role !== Role.Leader) return redirect(responder, id);
     if (!this.#isSettled) return responder.reject(id, ErrorCode.ChangeUnderWay, undefined);
-    // Until all members support URLs, the log keeps only the address of the first one.
+    // Until the leader has recorded incarnations, the log keeps only the address of the first URL.
     const hasSeveralUrls = request.steps.some(({ peerUrls = [] }) => peerUrls.length > 1);
     if (hasSeveralUrls && raft.configuration.incarnations === undefined) {
       return responder.reject(id, ErrorCode.ClusterTooOld, undefined);
@@ -144,10 +144,7 @@ export class Membership {
       }
       return responder.reject(id, plan.code, plan.detail);
     }
-    const isPlacing = request.steps.some(hasPlacement) && usesPlacement(plan.target);
-    if (isPlacing && !versions.admitsFeature('placement')) {
-      return responder.reject(id, ErrorCode.ClusterTooOld, undefined);
-    }
+    if (!versions.raiseToFloor()) return responder.reject(id, ErrorCode.NoLeader, undefined);
     const successor = this.#successorIn(plan.target);
     if (successor !== undefined) return this.#handOver(responder, id, successor);
     this.#begin(responder, id, plan);

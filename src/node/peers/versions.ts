@@ -6,17 +6,17 @@
  * Only a downgrade (include/downgrade.ts) lowers the version, with effect from its position in the
  * log. Otherwise a member that is older than the cluster version is refused by its peers, and does
  * not start from a directory that has recorded a newer version.
+ *
+ * Old data can have a version below WIRE_VERSION_MIN. No member below that can connect, so the
+ * leader raises the version to it without waiting for absent members, which also ends a downgrade
+ * to such a release. It must do so through the log: the version is hashed and selects the rules by
+ * which entries are applied (kvstore/records/replay-rules.ts), and members have applied different
+ * amounts.
+ *
+ * Invariant: every command that this leader proposes is applied at WIRE_VERSION_MIN or above.
  */
 
-import {
-  AuthAction,
-  DowngradeAction,
-  type DowngradeRequest,
-  type KeySpan,
-  OLD_KEY_BYTES_MAX,
-  OpKind,
-  type TxnRequest,
-} from '../../../include/kvstore.ts';
+import { CopyAction, DowngradeAction, type DowngradeRequest } from '../../../include/kvstore.ts';
 import {
   DEADLINE_CHECK_MS,
   EntryType,
@@ -24,15 +24,12 @@ import {
   type NodeId,
   Role,
 } from '../../../include/node.ts';
-import { MINOR_RELEASES } from '../../../include/release.ts';
 import {
-  type Command,
   ErrorCode,
-  type Feature,
   FrameType,
-  type InternalCommand,
   type LoggedCommand,
   sinceVersion,
+  WIRE_VERSION_MIN,
 } from '../../../include/rpc.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { Store } from '../../kvstore/store.ts';
@@ -40,9 +37,6 @@ import { decodeCommand } from '../../rpc/codecs/command.ts';
 import * as core from '../raft/raft.ts';
 import { unwrapCommand } from '../state-machine/unwrap-command.ts';
 import type { Transport } from './transport.ts';
-
-/** The version that every release supports. Most commands need no more, and skip the checks. */
-const OLDEST_VERSION = MINOR_RELEASES[0]!.protocolVersion;
 
 /** What Versions needs from its member. */
 export type VersionsOptions = {
@@ -52,14 +46,16 @@ export type VersionsOptions = {
   readonly transport: Pick<Transport, 'versionOf'>;
   /** This member's protocol version. */
   readonly protocolVersion: number;
-  /** Proposes an internal command. */
-  readonly propose: (command: LoggedCommand) => void;
+  /** Proposes an internal command, and returns whether Raft accepted it. */
+  readonly propose: (command: LoggedCommand) => boolean;
 };
 
 /** Tracks the members' protocol versions, and raises the cluster version on the leader. */
 export class Versions {
   readonly #options: VersionsOptions;
   #checkedMs = Number.NEGATIVE_INFINITY;
+  /** The last term in which `raiseToFloor` has succeeded. */
+  #flooredTerm = -1;
   /** The last downgrade entry found. The next two fields give the index and term of the search. */
   #downgrade: { readonly index: LogIndex; readonly target: number } | undefined;
   #searchedIndex: LogIndex = 0;
@@ -72,11 +68,32 @@ export class Versions {
   /** On the leader, periodically raises the cluster version if all members support a newer one. */
   tick(): void {
     const { raft, store, clock, protocolVersion } = this.#options;
-    if (raft.role !== Role.Leader || protocolVersion <= store.clusterVersion()) return;
+    if (raft.role !== Role.Leader || !this.raiseToFloor()) return;
+    if (protocolVersion <= store.clusterVersion()) return;
     const nowMs = clock.nowMs();
     if (nowMs - this.#checkedMs < DEADLINE_CHECK_MS) return;
     this.#checkedMs = nowMs;
-    if (!store.isDowngrading()) this.#tryRaise(store.clusterVersion() + 1);
+    if (!this.#isDowngrading())
+      this.#tryRaise(Math.max(store.clusterVersion(), WIRE_VERSION_MIN) + 1);
+  }
+
+  /**
+   * On the leader, proposes WIRE_VERSION_MIN or a later version if the log would otherwise end
+   * below it. Returns false if Raft rejected that entry, as it does during a leadership transfer.
+   */
+  raiseToFloor(): boolean {
+    const { raft, store, clock, propose } = this.#options;
+    if (raft.term === this.#flooredTerm) return true;
+    const target = this.#pendingTarget();
+    if (Math.min(store.clusterVersion(), target ?? Number.POSITIVE_INFINITY) < WIRE_VERSION_MIN) {
+      // A later version would end an unapplied downgrade to the previous release.
+      const lowest = target === undefined ? this.#lowest() : 0;
+      const version = Math.max(WIRE_VERSION_MIN, lowest);
+      if (!propose({ type: FrameType.ClusterVersion, body: { version } })) return false;
+      this.#checkedMs = clock.nowMs();
+    }
+    this.#flooredTerm = raft.term;
+    return true;
   }
 
   /**
@@ -85,38 +102,43 @@ export class Versions {
    * command that cancels the downgrade may raise it.
    */
   admits(command: LoggedCommand): boolean {
-    const wanted = versionOfCommand(command);
-    if (wanted <= OLDEST_VERSION) return true;
-    const write = unwrapCommand(command);
-    const isCancel =
-      write.type === FrameType.Downgrade && write.body.action === DowngradeAction.Cancel;
-    const next = Math.max(wanted, this.#options.store.clusterVersion() + 1);
-    if (isCancel && this.#tryRaise(next)) return true;
-    // `checkDowngrade` sees only a downgrade that has been applied.
-    if (write.type === FrameType.Downgrade && this.#pendingTarget() !== undefined) return false;
-    return this.#admitsVersion(wanted);
-  }
-
-  /** Like `admits`, for a feature that is not a command. */
-  admitsFeature(feature: Feature): boolean {
-    return this.#admitsVersion(sinceVersion(feature));
-  }
-
-  #admitsVersion(wanted: number): boolean {
+    // If Raft rejects that entry, it rejects the command too.
+    this.raiseToFloor();
     const { store } = this.#options;
-    if (wanted <= store.clusterVersion()) return wanted <= (this.#pendingTarget() ?? wanted);
-    return !store.isDowngrading() && this.#tryRaise(wanted);
+    const write = unwrapCommand(command);
+    if (write.type === FrameType.Downgrade) {
+      const isCancel = write.body.action === DowngradeAction.Cancel;
+      if (isCancel && this.#tryRaise(store.clusterVersion() + 1)) return true;
+      // `checkDowngrade` sees only a downgrade that has been applied.
+      return this.#pendingTarget() === undefined;
+    }
+    const wanted = versionOfCommand(write);
+    if (wanted <= WIRE_VERSION_MIN) return true;
+    if (wanted <= store.clusterVersion()) return this.#pendingTarget() === undefined;
+    return !this.#isDowngrading() && this.#tryRaise(wanted);
   }
 
   /**
-   * Returns the error that rejects a downgrade request before it is proposed, or 0.
+   * Returns the error that rejects a downgrade request before it is proposed, or 0. Applying the
+   * entry accepts any earlier release, because a logged downgrade must replay as it first did.
    *
-   * Cancel is never rejected. Clients retry it, and the leader may lack the downgrade marker: a
-   * member loses it if it installs a snapshot while it runs 0.2, and a new member never had it.
+   * Cancel is never rejected. Clients retry it, and a new member that leads lacks the downgrade
+   * marker.
    */
-  checkDowngrade({ action }: DowngradeRequest): ErrorCode | 0 {
+  checkDowngrade({ action, version }: DowngradeRequest): ErrorCode | 0 {
     if (action === DowngradeAction.Cancel) return 0;
-    return this.#options.store.isDowngrading() ? ErrorCode.DowngradeUnderWay : 0;
+    if (this.#options.store.isDowngrading()) return ErrorCode.DowngradeUnderWay;
+    return version < WIRE_VERSION_MIN ? ErrorCode.DowngradeTargetInvalid : 0;
+  }
+
+  /** Every member has the features that callers name. */
+  admitsFeature(_feature: string): boolean {
+    return true;
+  }
+
+  /** Returns whether a downgrade is in force, or is in the log and not applied yet. */
+  #isDowngrading(): boolean {
+    return this.#options.store.isDowngrading() || this.#pendingTarget() !== undefined;
   }
 
   /** Returns whether all members support a version, and if so proposes the new cluster version. */
@@ -169,49 +191,10 @@ function targetOfDowngrade(data: Buffer): number | undefined {
   return write.body.action === DowngradeAction.Enable ? write.body.version : undefined;
 }
 
-/** Returns the protocol version that a member needs to apply a logged command. */
-export function versionOfCommand(command: LoggedCommand): number {
-  const envelopeVersion = command.type === FrameType.As ? sinceVersion(FrameType.As) : 1;
-  const write = unwrapCommand(command);
-  return Math.max(
-    envelopeVersion,
-    sinceVersion(write.type),
-    hasLongKey(write) ? sinceVersion('long-keys') : 1,
-  );
-}
-
-/** Bounds of a range may be one byte longer than any key. */
-const OLD_BOUND_BYTES_MAX = OLD_KEY_BYTES_MAX + 1;
-
-/** Returns whether any key or range bound of a write is longer than older members accept. */
-function hasLongKey(write: Command | InternalCommand): boolean {
-  switch (write.type) {
-    case FrameType.Put:
-      return write.body.key.length > OLD_KEY_BYTES_MAX;
-    case FrameType.DeleteRange:
-      return isLongSpan(write.body);
-    case FrameType.Txn:
-      return isLongTxn(write.body);
-    case FrameType.Auth:
-      return (
-        write.body.action === AuthAction.RoleGrantPermission && isLongSpan(write.body.permission)
-      );
-    default:
-      return false;
-  }
-}
-
-function isLongSpan({ key, rangeEnd }: KeySpan): boolean {
-  return Math.max(key.length, rangeEnd.length) > OLD_BOUND_BYTES_MAX;
-}
-
-function isLongTxn({ compares, success, failure }: TxnRequest): boolean {
-  if (compares.some(isLongSpan)) return true;
-  return [success, failure].some((ops) =>
-    ops.some((op) => {
-      if (op.kind === OpKind.Txn) return isLongTxn(op.request);
-      if (op.kind === OpKind.Put) return op.request.key.length > OLD_KEY_BYTES_MAX;
-      return isLongSpan(op.request);
-    }),
-  );
+/** Returns the protocol version that a member needs to apply a command, without its envelopes. */
+function versionOfCommand(write: LoggedCommand): number {
+  if (write.type !== FrameType.Copy) return WIRE_VERSION_MIN;
+  const { action } = write.body;
+  const isOfFence = action === CopyAction.Fence || action === CopyAction.Unfence;
+  return isOfFence ? sinceVersion('fence') : WIRE_VERSION_MIN;
 }

@@ -144,7 +144,7 @@ function withMemberIncarnations(
   target: Configuration,
   incarnations: Incarnations | undefined,
 ): Configuration {
-  // A cluster without incarnations may have members of a release that cannot decode newer fields.
+  // URLs enter the log only together with incarnations.
   if (incarnations === undefined) return forOlderRelease(target);
   const members = incarnations.members.filter(({ id }) => isMember(target, id));
   return { ...target, incarnations: { ...incarnations, members } };

@@ -22,17 +22,14 @@ import {
   type IncarnationRecord,
   type Incarnations,
   type LogIndex,
-  NO_INCARNATION,
   type NodeId,
   ProposeResult,
   Role,
   type Roster,
   type Term,
 } from '../../../include/node.ts';
-import { supports } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
 import type { Random } from '../../base/random.ts';
-import type { Store } from '../../kvstore/store.ts';
 import type { MemberMaintenance } from '../maintenance/maintenance.ts';
 import { hasCaughtUp } from '../peers/catch-up.ts';
 import { withInitialUrls } from '../peers/roster.ts';
@@ -47,9 +44,8 @@ import { generateIncarnation } from './own-incarnation.ts';
 /** What an Admission needs from its member. */
 export type AdmissionOptions = {
   readonly raft: core.Raft;
-  readonly store: Pick<Store, 'clusterVersion' | 'isDowngrading'>;
   readonly transport: Pick<Transport, 'peers'>;
-  readonly versions: Pick<Versions, 'admitsFeature'>;
+  readonly versions: Pick<Versions, 'raiseToFloor'>;
   readonly incarnationGuard: Pick<IncarnationGuard, 'hasUpgradedDirectory' | 'hasStartedEmpty'>;
   readonly health: Pick<MemberMaintenance, 'disarmAlarmsOf' | 'requestCheck'>;
   /** The initial members and their addresses, for a configuration that has no roster yet. */
@@ -73,14 +69,13 @@ export class Admission {
 
   /** Requests a check, which `run` makes as soon as the configuration can be changed. */
   schedule(): void {
-    // The claim names this member's directory. It has none if its protocol has no incarnations.
-    this.#isDue = this.#options.raft.claim !== undefined;
+    this.#isDue = true;
   }
 
   /** Runs the check if one is due. @returns whether it appended an entry */
   run(): boolean {
     if (!this.#isDue) return false;
-    const { raft, store, versions } = this.#options;
+    const { raft, versions } = this.#options;
     // A leader that cannot change its configuration yet leaves the check due, for a later call.
     if (raft.role === Role.Leader && core.checkConfigurationChange(raft) !== ChangeResult.Accepted)
       return false;
@@ -88,14 +83,10 @@ export class Admission {
     if (raft.role !== Role.Leader) return false;
 
     const current = raft.configuration.incarnations;
-    // Release 0.2 cannot decode a configuration with incarnations, so a downgrade removes them.
-    if (store.isDowngrading() && !supports(store.clusterVersion(), 'incarnations')) {
-      return current !== undefined && this.#change(undefined);
-    }
     const lastIndex = core.lastIndex(raft);
     const changed = this.#changedRecords();
-    if (changed.length === 0 || !versions.admitsFeature('incarnations')) {
-      // #changedRecords may have appended a probe, and admitsFeature a higher cluster version.
+    if (changed.length === 0 || !versions.raiseToFloor()) {
+      // #changedRecords may have appended a probe, and raiseToFloor a higher cluster version.
       return core.lastIndex(raft) > lastIndex;
     }
     assert(core.isSelfAdmitted(raft), 'only an admitted directory admits others');
@@ -108,11 +99,11 @@ export class Admission {
   }
 
   /** Appends a configuration with these incarnations. Returns whether the core accepted it. */
-  #change(incarnations: Incarnations | undefined): boolean {
+  #change(incarnations: Incarnations): boolean {
     const { raft } = this.#options;
     const { roster = this.#options.roster } = raft.configuration;
-    // Peer URLs enter the log only together with incarnations, because a release that cannot read
-    // those cannot read URLs either. So this entry adds the URLs from the initial member list.
+    // Peer URLs enter the log only together with incarnations, so this entry adds those of the
+    // initial member list.
     const withUrls = withInitialUrls(roster, this.#options.roster);
     return core.changeIncarnations(raft, withUrls, incarnations) === ChangeResult.Accepted;
   }
@@ -196,8 +187,8 @@ export class Admission {
 /** Returns the record that a member should get now, or undefined if it keeps its current one. */
 function nextRecord(raft: core.Raft, id: NodeId): IncarnationRecord | undefined {
   const claim = raft.progress.get(id)?.claim;
-  // The member has not connected yet, or its release has no incarnations.
-  if (claim === undefined || claim.incarnation === NO_INCARNATION) return undefined;
+  // The member has not connected yet.
+  if (claim === undefined) return undefined;
   const { incarnation } = claim;
   const record = core.incarnationRecord(raft.configuration, id);
   if (record?.incarnation !== incarnation) {

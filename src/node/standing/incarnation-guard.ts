@@ -3,7 +3,7 @@
  * its disk, so the handshake includes an introduction: the sender's incarnation (the id of its data
  * directory), its history (which cluster's log it holds) and its commit position. The fields are in
  * include/incarnation.ts, the rules in docs/internals/recovery.md, and terms such as force and born
- * id in docs/concepts/glossary.md. Release 0.2 and earlier ones have no incarnations.
+ * id in docs/concepts/glossary.md.
  *
  *   The introduction shows                 This member
  *   another history                        refuses the peer, and may stop (meeting.ts)
@@ -19,10 +19,8 @@ import type { Log } from '../../../include/log.ts';
 import {
   type Conflict,
   ConflictKind,
-  FaultKind,
   type Introduction,
   NO_INCARNATION,
-  NodeFault,
   type NodeId,
   type RaftEvent,
   Relation,
@@ -41,14 +39,11 @@ import {
   areForeign,
   areOfDifferentClusters,
   arePositionsComparable,
-  type FullIntroduction,
   introductionTo,
   isUnusedRestore,
-  NOT_INTRODUCED,
   revealsReplacement,
   shareHistory,
   showsData,
-  withEvidence,
 } from './introductions.ts';
 import { isMistakenRestore, type MeetingHost, meetForeignNode } from './meeting.ts';
 import {
@@ -79,12 +74,9 @@ export type IncarnationGuardOptions = Omit<MeetingHost, 'stop'> & {
 };
 
 /** A peer's last introduction, and whether its directory was empty at the first. */
-type KnownPeer = FullIntroduction & { readonly hasStartedEmpty: boolean };
+type KnownPeer = Introduction & { readonly hasStartedEmpty: boolean };
 
-/**
- * Guards one member's connections. Inactive if its protocol version has no incarnations, in which
- * case `raft.claim`, the directory that the core runs on, is undefined.
- */
+/** Guards one member's connections. */
 export class IncarnationGuard {
   readonly #options: IncarnationGuardOptions;
   readonly #peers: Map<NodeId, KnownPeer> = new Map();
@@ -101,22 +93,19 @@ export class IncarnationGuard {
   constructor(options: IncarnationGuardOptions) {
     this.#options = options;
     const { raft, standing } = options;
-    if (raft.claim === undefined) return;
     this.#history = standing.history;
-    // The format mark keeps 0.2 from opening this directory. A full disk may have kept the previous
-    // run from writing it.
-    if (raft.configuration.incarnations !== undefined) options.directory.saveFormat(true);
+    // A full disk may have kept the previous run from writing the format mark.
+    if (raft.configuration.incarnations !== undefined) options.directory.saveFormat();
   }
 
   /**
    * Whether no known directory has been used without incarnations, and no leader has set a cluster
    * version yet. Members that have never connected are then assumed to run this release, so that
-   * one that never starts cannot keep the cluster from getting its history number.
+   * one that never starts cannot keep the cluster at the previous release's version.
    */
   get isClusterNew(): boolean {
-    const { raft, store } = this.#options;
-    if (raft.claim === undefined || this.hasUpgradedDirectory) return false;
-    return store.clusterVersion() === PROTOCOL_VERSION_MIN;
+    const hasVersion = this.#options.store.clusterVersion() !== PROTOCOL_VERSION_MIN;
+    return !hasVersion && !this.hasUpgradedDirectory;
   }
 
   /** Whether this directory or that of a peer has been used without incarnations. */
@@ -143,8 +132,7 @@ export class IncarnationGuard {
    */
   isStillEmpty(peer: NodeId): boolean {
     const known = this.#peers.get(peer);
-    // A peer without incarnations sends no introduction, so it shows no data even if it has some.
-    if (known === undefined || known.incarnation === NO_INCARNATION) return false;
+    if (known === undefined) return false;
     return !showsData(known) && this.#options.raft.progress.get(peer)?.match === 0;
   }
 
@@ -160,10 +148,10 @@ export class IncarnationGuard {
   }
 
   /** Returns this member's introduction to a peer. */
-  introduce(peer: NodeId): FullIntroduction {
+  introduce(peer: NodeId): Introduction {
     const { raft, standing, clusterId } = this.#options;
     const ids = { clusterId, bornId: standing.bornId };
-    return { ...introductionTo(peer, raft, this.#own, standing.evidenceFor(peer)), ids };
+    return introductionTo(peer, raft, this.#own, { evidence: standing.evidenceFor(peer), ids });
   }
 
   /**
@@ -175,12 +163,11 @@ export class IncarnationGuard {
    */
   handleIntroduction(
     peer: NodeId,
-    sent: Introduction | undefined,
+    theirs: Introduction,
     isDialled: boolean,
     address: string,
   ): void {
     const { raft, standing, foreignNodes, onChanged } = this.#options;
-    const theirs = withEvidence(sent ?? NOT_INTRODUCED, isDialled);
     const own = this.introduce(peer);
     const isReplacement = !own.isRejoining && revealsReplacement(own, theirs);
     const { configuration } = raft;
@@ -233,14 +220,12 @@ export class IncarnationGuard {
    */
   compareHistories(
     peer: NodeId,
-    sent: Introduction,
+    theirs: Introduction,
     isDialled: boolean,
     address: string,
     isListedUnderOtherId = false,
   ): void {
     const { raft, onChanged } = this.#options;
-    // `true`: with the ids in doubt, dialling in does not show that the node lists this member.
-    const theirs = withEvidence(sent, true);
     const own = this.introduce(peer);
     const contact = { peer, isDialled, address, isIdConfirmed: false, isListedUnderOtherId };
     if (isDialled && isUnusedRestore(own, theirs)) this.#unusedRestores.add(peer);
@@ -258,7 +243,7 @@ export class IncarnationGuard {
    */
   handleRestoredPeer(): boolean {
     const { raft, directory, onFatal } = this.#options;
-    if (raft.claim === undefined || core.lastIndex(raft) > 0) return false;
+    if (core.lastIndex(raft) > 0) return false;
     try {
       // The restart sets aside what is at the path, which may by now be a volume with data.
       directory.checkInPlace();
@@ -275,13 +260,13 @@ export class IncarnationGuard {
   handleRaftEvent(event: RaftEvent): void {
     const { raft, directory, standing } = this.#options;
     if (event.kind === 'configuration') {
-      // Before the entry reaches the WAL, so that 0.2 refuses a directory that it cannot decode.
-      if (event.of.incarnations !== undefined) directory.saveFormat(true);
+      // Before the entry reaches the WAL, so that the mark covers every such entry.
+      if (event.of.incarnations !== undefined) directory.saveFormat();
       // The core ignored the claim of a peer that connected before it was a member.
       for (const [peer, known] of this.#peers) core.setDirectoryClaim(raft, peer, known);
     } else if (event.kind === 'rolled-back') {
       // Several messages can report one rollback. Only the first must replace the incarnation.
-      if (event.incarnation === (raft.claim?.incarnation ?? NO_INCARNATION)) this.#renew(event);
+      if (event.incarnation === raft.claim?.incarnation) this.#renew(event);
     } else if (event.kind === 'committed-conflict') {
       this.#stop({ kind: ConflictKind.Diverged, peer: event.from, history: standing.history });
     }
@@ -290,9 +275,9 @@ export class IncarnationGuard {
   /** Runs the periodic checks. */
   tick(): void {
     const { raft, standing } = this.#options;
-    if (raft.claim === undefined || standing.conflict !== undefined) return;
+    if (standing.conflict !== undefined) return;
     // `isDiverged`: the member has left Raft, as it does when the write in #save fails.
-    const isRecorded = raft.claim.incarnation === this.#own.incarnation || raft.isDiverged;
+    const isRecorded = raft.claim?.incarnation === this.#own.incarnation || raft.isDiverged;
     assert(isRecorded, 'a member runs under the incarnation that its directory records');
     if (this.#own.isRejoining && this.#hasRejoined()) this.#finishRejoining();
     this.#logAdmission();
@@ -308,12 +293,12 @@ export class IncarnationGuard {
     return this.#options.standing.own;
   }
 
-  #learnOrigin({ evidence, ids }: FullIntroduction): void {
-    this.#options.standing.learnOrigin(evidence.ancestors, ids?.bornId ?? 0n);
+  #learnOrigin({ evidence, ids }: Introduction): void {
+    this.#options.standing.learnOrigin(evidence.ancestors, ids.bornId);
   }
 
   /** @throws KvorumError MemberRemoved if either side has committed the other's removal */
-  #checkRemoval(own: FullIntroduction, { cluster, evidence }: FullIntroduction): void {
+  #checkRemoval(own: Introduction, { cluster, evidence }: Introduction): void {
     // A removal raises the generation (evidence.ts), so a peer without a higher one cannot know of
     // a removal that this member has missed. That test is skipped for a peer without a history
     // number. A stopped peer's configuration may be the wrong one.
@@ -341,7 +326,7 @@ export class IncarnationGuard {
    * member that was added later is not in its own configuration yet, and its join is that proof.
    * A directory that the peer has recorded need not rejoin: the cluster already knows it.
    */
-  #isLateStarter(theirs: FullIntroduction): boolean {
+  #isLateStarter(theirs: Introduction): boolean {
     const { raft } = this.#options;
     const { incarnation, isRejoining } = this.#own;
     const isEmpty = core.lastIndex(raft) === 0 && isMember(raft.configuration, raft.id);
@@ -349,7 +334,7 @@ export class IncarnationGuard {
   }
 
   /** Acts on the committed position of a peer of this member's own history. */
-  #checkPosition(peer: NodeId, own: FullIntroduction, theirs: FullIntroduction): void {
+  #checkPosition(peer: NodeId, own: Introduction, theirs: Introduction): void {
     if (!arePositionsComparable(own, theirs)) return;
     const { raft, standing } = this.#options;
     const { cluster: history, evidence } = theirs;
@@ -388,7 +373,7 @@ export class IncarnationGuard {
   }
 
   /** Keeps a peer's introduction. Returns whether it is the first from that directory. */
-  #remember(peer: NodeId, theirs: FullIntroduction): boolean {
+  #remember(peer: NodeId, theirs: Introduction): boolean {
     if (this.#peers.size >= INTRODUCTIONS_MAX) {
       const { progress } = this.#options.raft;
       for (const id of this.#peers.keys()) if (!progress.has(id)) this.#peers.delete(id);
@@ -450,17 +435,7 @@ export class IncarnationGuard {
    * date as for any follower.
    */
   #renew({ from, index }: RaftEvent & { kind: 'rolled-back' }): void {
-    const { raft, directory, random, log, onFatal } = this.#options;
-    const leader = this.#peers.get(from) ?? NOT_INTRODUCED;
-    // A leader without incarnations cannot exclude this directory, and would keep counting the
-    // entries that it has lost.
-    if (raft.claim === undefined || leader.incarnation === NO_INCARNATION) {
-      const what = `the log lacks entry ${index}, which this member acknowledged to node ${from}`;
-      const remedy = 'upgrade all members, or remove this member and add it again';
-      return onFatal(
-        new NodeFault(FaultKind.LogRolledBack, what, { path: directory.path, remedy }),
-      );
-    }
+    const { raft, random, log } = this.#options;
     log.warn('data directory was rolled back', {
       leader: from,
       acknowledgedIndex: index,
@@ -488,8 +463,8 @@ export class IncarnationGuard {
   #announceHistory(): void {
     const { raft, standing, transport } = this.#options;
     this.#history = standing.history;
-    // A downgrade to 0.2 has removed the number, and the next upgrade generates another. The flag
-    // keeps members that differ only in that number from refusing each other (areForeign).
+    // A logged downgrade to 0.2 has removed the number, and a leader generates another. The
+    // flag keeps members that differ only in that number from refusing each other (areForeign).
     if (this.#history === NO_INCARNATION) this.#save({ ...this.#own, isUpgraded: true });
     for (const [peer, known] of this.#peers) {
       const own = this.introduce(peer);

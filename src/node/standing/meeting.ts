@@ -6,13 +6,18 @@
  * force, successor and born id. Each side sends an Introduction (include/incarnation.ts).
  */
 
-import { type Conflict, NO_INCARNATION, type NodeId } from '../../../include/node.ts';
+import {
+  type Conflict,
+  type Introduction,
+  NO_INCARNATION,
+  type NodeId,
+} from '../../../include/node.ts';
 import { assert } from '../../base/assert.ts';
 import { isMajorityIn } from '../raft/quorum.ts';
 import * as core from '../raft/raft.ts';
 import { describeConflict, describeSuccession } from './conflicts.ts';
 import type { ForeignNodes } from './foreign-nodes.ts';
-import { areOfDifferentClusters, type FullIntroduction } from './introductions.ts';
+import { areOfDifferentClusters } from './introductions.ts';
 import type { Standing } from './standing.ts';
 import { descendsFrom, judgeRival, Verdict } from './verdict.ts';
 
@@ -46,8 +51,8 @@ type Contact = {
 /** Acts on a peer of another history. The caller refuses the connection. */
 export function meetForeignNode(
   host: MeetingHost,
-  own: FullIntroduction,
-  theirs: FullIntroduction,
+  own: Introduction,
+  theirs: Introduction,
   { peer, isDialled, address, isIdConfirmed, isListedUnderOtherId = false }: Contact,
 ): void {
   const { raft, foreignNodes } = host;
@@ -84,7 +89,7 @@ export function meetForeignNode(
     core.withdraw(raft);
     const reason = `node ${peer} belongs to an older cluster of which this node is a member`;
     // Across a restore it takes the peer's cluster id. With its own, it would be refused again.
-    host.onDiscard(reason, isAcrossRestore ? theirs.ids?.clusterId : undefined);
+    host.onDiscard(reason, isAcrossRestore ? theirs.ids.clusterId : undefined);
   } else if (verdict !== Verdict.Continue) {
     const isReplaced = meeting.isInMembersPlace && descendsFrom(theirs, own);
     assert(verdict !== Verdict.Superseded || isReplaced, 'only a successor supersedes', peer);
@@ -108,8 +113,8 @@ export function meetForeignNode(
  */
 export function isMistakenRestore(
   host: MeetingHost,
-  own: FullIntroduction,
-  theirs: FullIntroduction,
+  own: Introduction,
+  theirs: Introduction,
 ): boolean {
   const isElsewhere = theirs.cluster !== NO_INCARNATION && areOfDifferentClusters(own, theirs);
   return isElsewhere && isRestoreUnused(host);

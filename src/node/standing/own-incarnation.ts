@@ -30,10 +30,10 @@ export type IncarnationStorage = {
   /** @throws NodeFault DirectoryUnusable */
   readonly saveIncarnation: (own: OwnIncarnation) => void;
   /**
-   * Sets whether the log or the store holds incarnations, which older releases cannot read. It
+   * Marks the data as holding incarnations. The mark outlives a lost WAL (isReplaceable). It
    * ignores a failed write; the next call tries again.
    */
-  readonly saveFormat: (holdsIncarnations: boolean) => void;
+  readonly saveFormat: () => void;
   /** The conflict that keeps the member stopped, if any. */
   readonly conflict: () => Conflict | undefined;
   /** @throws NodeFault DirectoryUnusable */

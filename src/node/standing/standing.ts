@@ -15,8 +15,7 @@
  * A restarted member has caught up once it has applied a read index (Raft thesis 6.4). After a
  * clean stop its store has all that it ever served, so it also serves while no leader answers.
  *
- * Invariant: a member with a conflict is out of Raft, in this run and after every restart with a
- * protocol version that has incarnations.
+ * Invariant: a member with a conflict is out of Raft, in this run and after every restart.
  */
 
 import type { Store } from '../../../include/kvstore.ts';
@@ -30,7 +29,6 @@ import {
   type Incarnation,
   type LogIndex,
   MEMBER_TIMEOUT_MS,
-  NO_INCARNATION,
   NO_NODE,
   type NodeId,
   READS_WAITING_MAX,
@@ -57,13 +55,6 @@ import {
   type IncarnationStorage,
   type OwnIncarnation,
 } from './own-incarnation.ts';
-
-/** The incarnation of a member whose protocol version has none. */
-const NO_DIRECTORY: OwnIncarnation = {
-  incarnation: NO_INCARNATION,
-  isRejoining: false,
-  isUpgraded: false,
-};
 
 const NO_LEADER_TEXT = ERRORS.get(ErrorCode.NoLeader)?.text;
 const BEHIND_DETAIL = `${NO_LEADER_TEXT}: this member has not caught up with its cluster`;
@@ -136,9 +127,7 @@ export class Standing {
     // - It is rejoining: the directory is known to have lost data, even if it is recorded by now.
     // - It is not recorded, as at a first start, so it may replace a lost one. A directory upgraded
     //   from release 0.2 has its data, and a standalone node has no peers, so neither waits.
-    // `raft.claim` is undefined if the member's protocol version has no incarnations.
-    this.#awaitsAdmission =
-      raft.claim !== undefined && (isRejoining || !(isRecorded || isUpgraded || isStandalone));
+    this.#awaitsAdmission = isRejoining || !(isRecorded || isUpgraded || isStandalone);
     // Before a crash, the member has served entries that the store had not flushed.
     const commitIndex = core.commitIndex(raft);
     const position = { appliedIndex: store.applied().index, lastIndex: core.lastIndex(raft) };
@@ -151,9 +140,8 @@ export class Standing {
     }
     this.#isNew = position.appliedIndex === 0;
     this.#awaitsRoot = options.createsRoot === true && !store.auth.status().isEnabled;
-    // A conflict from an earlier run stops the member again. Conflicts belong to the protocol with
-    // incarnations, so a member without them ignores the file, as release 0.2 does.
-    const conflict = raft.claim && directory.conflict();
+    // A conflict from an earlier run stops the member again.
+    const conflict = directory.conflict();
     if (conflict !== undefined) this.#enter(conflict);
   }
 
@@ -177,7 +165,7 @@ export class Standing {
 
   /** The incarnation of this member's directory. */
   get own(): OwnIncarnation {
-    return this.#options.directory.incarnation() ?? NO_DIRECTORY;
+    return this.#options.directory.incarnation()!;
   }
 
   /** Why this member has stopped, if it has. */
@@ -240,8 +228,7 @@ export class Standing {
       hasMajority: !isStopped && hasMajority(raft, transport.peers()),
       isBlank: this.isBlank,
       isStopped,
-      // Only release 0.4 reads this field, and would stop if it named a history.
-      rival: NO_INCARNATION,
+      reserved: 0,
       ancestors: this.ancestors,
     };
   }
@@ -272,7 +259,6 @@ export class Standing {
 
   /** Marks the member as behind until the store holds the entry that admits its directory. */
   awaitAdmission(): void {
-    assert(this.#options.raft.claim !== undefined, 'only a directory with a claim is admitted');
     this.#awaitsAdmission = true;
   }
 
@@ -386,7 +372,7 @@ export class Standing {
     if (!this.#awaitsAdmission) return;
     const record = core.incarnationRecord(configuration, raft.id);
     const isAdmitted = record?.incarnation === this.own.incarnation && record.isAdmitted;
-    // A cluster with members of 0.2 writes no admission. The member then waits only until it has
+    // On data from 0.2, a leader of 0.9 may record no admission. The member then waits until it has
     // applied all committed entries. An empty member has no records and no such entries either, so
     // `hasCaughtUp` checks that the leader has no records, and that the commit index is current.
     const hasNoRecords = configuration.incarnations === undefined;

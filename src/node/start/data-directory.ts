@@ -72,7 +72,7 @@ export type DataDirectory = IncarnationStorage & {
   readonly isOpenToOthers: boolean;
   /**
    * Whether the identity file said, at the opening, that the data records members' incarnations.
-   * `saveFormat` writes that mark, so that release 0.2 refuses data that it cannot read.
+   * `saveFormat` writes that mark.
    */
   readonly holdsIncarnations: boolean;
   /** For how long an earlier run may have promised not to elect another leader, or 0. */
@@ -194,7 +194,7 @@ function openFiles(
     saveBornId: identityFile.saveBornId,
     holdsIncarnations: identityFile.holdsIncarnations,
     // A full disk must not stop the member. The next call writes the format again.
-    saveFormat: (holds) => ignoreFailure(() => identityFile.saveFormat(holds)),
+    saveFormat: () => ignoreFailure(identityFile.saveFormat),
     promisedMs: readPromise(path),
     savePromise: (promisedMs) => writePromise(path, promisedMs, guard),
     confirm: () => {

@@ -33,7 +33,7 @@ export type IdentityFile = {
   readonly holdsIncarnations: boolean;
   /** Creates the file, or updates it. Until it exists, the two functions below write nothing. */
   readonly write: () => void;
-  readonly saveFormat: (holdsIncarnations: boolean) => void;
+  readonly saveFormat: () => void;
   readonly saveBornId: (bornId: bigint) => void;
 };
 
@@ -73,8 +73,8 @@ export function openIdentityFile(
   return {
     holdsIncarnations,
     write,
-    saveFormat: (holds) => {
-      holdsIncarnations = holds;
+    saveFormat: () => {
+      holdsIncarnations = true;
       update();
     },
     saveBornId: (bornId) => {
@@ -149,7 +149,7 @@ function parseIdentity(text: string, path: string): Identity {
   return born === undefined ? identity : { ...identity, bornId: BigInt(`0x${born}`) };
 }
 
-/** Names the oldest format that fits, so that older releases refuse only what they cannot read. */
+/** Names the oldest format that fits. Format 3 marks data that holds incarnations. */
 function identityText({ clusterId, nodeId, bornId }: Identity, holdsIncarnations: boolean): string {
   const oldFormat = bornId === undefined ? 1 : 2;
   const lines = [

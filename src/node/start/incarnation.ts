@@ -1,13 +1,10 @@
-/** The steps of a node's start and stop that concern its incarnation. */
+/** The steps of a node's start that concern its incarnation. */
 
 import { type ClusterConfig, FaultKind, NodeFault, type NodeId } from '../../../include/node.ts';
-import { supports } from '../../../include/rpc.ts';
-import { usesPlacement } from '../../base/placement.ts';
 import type { Random } from '../../base/random.ts';
 import type { Store } from '../../kvstore/store.ts';
 import { firstConfiguration } from '../peers/roster.ts';
 import { majorityOf } from '../raft/quorum.ts';
-import type { Raft } from '../raft/raft.ts';
 import { generateIncarnation } from '../standing/own-incarnation.ts';
 import type { Wal } from '../wal/wal.ts';
 import type { DataDirectory } from './data-directory.ts';
@@ -68,27 +65,4 @@ export function isReplaceable(
   const hasMajority = voters.filter((voter) => voter !== id).length >= majorityOf(voters.length);
   // A cluster that records no incarnations would count the votes of a member that forgot its own.
   return hasMajority && (directory.holdsIncarnations || configuration.incarnations !== undefined);
-}
-
-/**
- * After a downgrade, truncates the configurations that the older release cannot decode out of the
- * log. The store must be flushed before the log is closed.
- *
- * @returns a function to call between the two, or undefined if the log must keep them
- */
-export function planRollback(raft: Raft, store: Store, wal: Wal): (() => void) | undefined {
-  const version = store.clusterVersion();
-  if (supports(version, 'placement')) return undefined;
-  const applied = store.applied();
-  const found = raft.configurations.filter(
-    ({ configuration }) =>
-      usesPlacement(configuration) ||
-      (!supports(version, 'incarnations') && configuration.incarnations),
-  );
-  if (found.length === 0) return () => {};
-  const areAllApplied = found.every(({ index }) => index <= applied.index);
-  // Only applied entries may be dropped, and the WAL takes a marker only at an index that it has.
-  if (!areAllApplied || applied.index < wal.baseIndex || applied.index > wal.lastIndex)
-    return undefined;
-  return () => void wal.markCompacted(applied);
 }

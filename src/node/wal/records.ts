@@ -48,9 +48,8 @@ const MARKER_OVERHEAD_BYTES = 1 + 4;
 const MARKER_FIXED_BYTES = 8 + 8;
 
 /**
- * Encodes a marker. It omits incarnations and URLs, because markers stay in a segment after a
- * downgrade and the older release decodes all of them. start/reconcile.ts takes them from the
- * store.
+ * Encodes a marker. The format has no incarnations, URLs or placements. start/reconcile.ts takes
+ * them from the store.
  */
 export function encodeMarker(kind: MarkerKind, meta: SnapshotMeta): Buffer {
   const count = countIds(meta.configuration);

@@ -390,7 +390,6 @@ export class Wal {
       this.#offset + groupBytes(group.payloadBytes) + endRecordBytes <= this.#segmentBytes;
     // A new segment repeats the latest marker, which may precede the tail that recovery has read.
     // The marker that openWal adds therefore goes into the current segment, even if that is full.
-    // Release 0.4 would take an opening marker of index 0 for corruption after a downgrade.
     const isMarkerPending = this.#written.base.index < this.#startIndex;
     if (fits || isMarkerPending) this.#write(group, flags);
     else this.#rollOver(group, flags);

@@ -12,7 +12,7 @@ import {
   type Introduction,
   Relation,
 } from '../../../include/node.ts';
-import { FrameType, supports } from '../../../include/rpc.ts';
+import { FrameType } from '../../../include/rpc.ts';
 import type { BodyReader } from '../frames/body-reader.ts';
 import type { FrameWriter } from '../frames/writer.ts';
 import * as f from './fields.ts';
@@ -56,7 +56,7 @@ export const EVIDENCE = f.record<Evidence>({
   hasMajority: f.flag('has majority', 'The sender has a leader, and reaches a majority of voters'),
   isBlank: f.flag('blank', 'No client has written a key, a v2 key, a user or a role'),
   isStopped: f.flag('stopped', 'The sender has a conflict'),
-  rival: incarnation('rival', 'From version 8, 0 and ignored; before, a rival history or 0'),
+  reserved: f.u64('reserved', '0, and ignored'),
   ancestors: f.list(
     'ancestors',
     ANCESTOR,
@@ -69,14 +69,6 @@ export const CLUSTER_IDS = f.record<ClusterIds>({
   clusterId: f.id64('cluster id', "The sender's own, whichever id its HELLO had"),
   bornId: f.id64('born id', 'For a restored cluster, the id that its member list implies; else 0'),
 });
-
-/** Returns an introduction in the form that a peer of this protocol version can decode. */
-export function introductionFor(version: number, introduction: Introduction): Introduction {
-  if (supports(version, 'cluster-ids')) return introduction;
-  const { ids: _ids, ...withoutIds } = introduction;
-  const { evidence: _evidence, ...withoutEvidence } = withoutIds;
-  return supports(version, 'standing') ? withoutIds : withoutEvidence;
-}
 
 /** Writes an INTRODUCE frame. */
 export function writeIntroduction(writer: FrameWriter, introduction: Introduction): void {
@@ -91,14 +83,12 @@ export const decodeIntroduction = decoderOf({ read: readIntroduction });
 /** Encodes an introduction into the open frame. */
 export function putIntroduction(writer: FrameWriter, introduction: Introduction): void {
   INTRODUCTION.put(writer, introduction);
-  if (introduction.evidence !== undefined) EVIDENCE.put(writer, introduction.evidence);
-  if (introduction.ids !== undefined) CLUSTER_IDS.put(writer, introduction.ids);
+  EVIDENCE.put(writer, introduction.evidence);
+  CLUSTER_IDS.put(writer, introduction.ids);
 }
 
 /** Reads the rest of an open body as an introduction. @throws KvorumError FrameMalformed */
 export function readIntroduction(body: BodyReader): Introduction {
   const introduction = INTRODUCTION.read(body);
-  if (body.leftBytes === 0) return introduction;
-  const withEvidence = { ...introduction, evidence: EVIDENCE.read(body) };
-  return body.leftBytes > 0 ? { ...withEvidence, ids: CLUSTER_IDS.read(body) } : withEvidence;
+  return { ...introduction, evidence: EVIDENCE.read(body), ids: CLUSTER_IDS.read(body) };
 }

@@ -35,7 +35,7 @@ const RANGE_BOUNDS = 8;
 /** The page size in bytes follows. */
 const RANGE_PAGE = 16;
 const RANGE_UNCOUNTED = 32;
-/** Valid only in a standalone RANGE: older members do not support it inside a transaction. */
+/** Valid only in a standalone RANGE, not inside a transaction. */
 const RANGE_AS_MESSAGES = 64;
 /** The hold follows. Valid only in a standalone RANGE. */
 const RANGE_HOLD = 128;

@@ -47,7 +47,7 @@ export const LEASE_TIME_TO_LIVE_REPLY = f.join(
 export const LEASE_LIST_END: f.Field<Pick<LeaseList, 'isPartial'>> = f.trailingFlags(
   ['isPartial'],
   'partial',
-  'Present only if leases were left out, for a client of version 9 or later',
+  'Present only if leases were left out',
 );
 
 export const LEASE_LIST_REPLY = f.join(

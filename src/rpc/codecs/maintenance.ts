@@ -35,7 +35,7 @@ const ALARM = f.record<ReportedAlarm>({
   kind: f.oneOf(
     'kind',
     [AlarmKind.NoSpace, AlarmKind.Corrupt, STALLED],
-    '1 NOSPACE, 2 CORRUPT, 3 stalled (sent only to clients of version 6 or later)',
+    '1 NOSPACE, 2 CORRUPT, 3 stalled',
   ),
 });
 

@@ -98,7 +98,7 @@ const PLACEMENT = f.checked(
   placementProblem,
 );
 
-/** The URLs and placements follow all steps, because older releases send none. */
+/** The URLs and placements follow all steps, and are left out if no step has any. */
 export const MEMBER_CHANGE: f.Codec<MemberChangeRequest> = {
   put: (writer, change) => {
     CHANGE.put(writer, change);
@@ -125,7 +125,7 @@ export const MEMBER_CHANGE: f.Codec<MemberChangeRequest> = {
     ...CHANGE.rows,
     ['', 'URLs', 'Only if a step has any, or a placement. For each step:'],
     ...f.nested(URLS.rows),
-    ['', 'placements', 'Only if a step has one; from version 7. For each step:'],
+    ['', 'placements', 'Only if a step has one. For each step:'],
     ...f.nested(PLACEMENT.rows),
   ],
 };

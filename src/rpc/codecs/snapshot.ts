@@ -19,7 +19,7 @@ export const SNAPSHOT_BEGIN = f.record({
 export const SNAPSHOT_SAVE: f.Field<SnapshotSaveRequest> = f.trailingFlags(
   ['hasPreview'],
   'modes',
-  'Absent if 0. 1: send a preview first, for a node of version 12 or later',
+  'Absent if 0. 1: send a preview first',
 );
 
 export const SNAPSHOT_TOTALS = f.record({

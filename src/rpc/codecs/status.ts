@@ -42,10 +42,10 @@ const PEER = f.convert(
 );
 
 const MODES = f.trailingFlags(
-  ['skipsReconfigurationCheck', 'isCopy', 'awaitsSnapshot'],
+  ['skipsReconfigurationCheck', 'isCopy', 'awaitsSnapshot', 'isFenced'],
   'modes',
-  'Absent if 0. 1: `--strict-reconfig-check=false`, for a client of version 9 or later; ' +
-    '2: a read-only copy, and 4: awaiting a snapshot, both for version 11 or later',
+  'Absent if 0. 1: `--strict-reconfig-check=false`, 2: a read-only copy, ' +
+    '4: awaiting a snapshot, 8: fenced, for a client of version 13',
 );
 
 export const STATUS_REPLY = f.join(

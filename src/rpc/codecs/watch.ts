@@ -56,7 +56,7 @@ export const WATCH_CREATE = f.convert(
       noPut: 'omit puts',
       noDelete: 'omit deletions',
       progressNotify: 'send progress notifications',
-      isResumed: 'resumed, so exempt from rate limits on open watches (version 8)',
+      isResumed: 'resumed, so exempt from rate limits on open watches',
     }),
     startRevision: f.i64(
       'start revision',

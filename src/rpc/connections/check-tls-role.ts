@@ -3,7 +3,7 @@
  *
  * Clients and peers must each use TLS if their side of the port is configured for it. A member
  * that makes requests is checked as a peer. It may also connect as a client with its peer
- * certificate, as release 0.2 does.
+ * certificate.
  *
  * The connecting party chooses the side. If one CA signs for both sides, a client certificate also
  * passes the peer side's verification, so a certificate that is valid for no host is not accepted

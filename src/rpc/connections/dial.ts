@@ -16,7 +16,7 @@ import {
 } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
 import type { Clock, Timer } from '../../base/clock.ts';
-import { decodeHello, decodeRedirect, writeHello, writePing } from '../codecs/connection.ts';
+import { decodeHello, writeHello, writePing } from '../codecs/connection.ts';
 import { decodeIntroduction } from '../codecs/introduction.ts';
 import type { FlushQueue } from '../frames/flush-queue.ts';
 import { Connection } from './connection.ts';
@@ -77,7 +77,7 @@ export type DialOptions = {
   readonly openStream?: OpenStream | undefined;
 };
 
-/** The callbacks of a dial. It ends in exactly one of onReady, onFailed and onRedirect. */
+/** The callbacks of a dial. It ends in exactly one of onReady and onFailed. */
 export type DialCallbacks = {
   /**
    * The handshake succeeded and `connection.hello` is set. Set onFrame and onClose here, because
@@ -93,9 +93,7 @@ export type DialCallbacks = {
   readonly onHello?: ((hello: Hello) => void) | undefined;
   /** The node wants to compare histories before it refuses this peer (mistaken-peer.ts). */
   readonly onIntroduction?: ((introduction: Introduction) => void) | undefined;
-  /** The node answered with the id of a restored cluster. The attempt then fails. */
-  readonly onRestored?: ((clusterId: bigint) => void) | undefined;
-  /** The client port of a 0.2 node replied with its native port. If omitted, the attempt fails. */
+  /** Unused. */
   readonly onRedirect?: ((redirect: Redirect) => void) | undefined;
 };
 
@@ -139,26 +137,17 @@ function awaitHello(
   callbacks: DialCallbacks,
 ): void {
   connection.onFrame = (_connection, type, _id, buffer, start, end) => {
-    const { onRedirect, onIntroduction } = callbacks;
+    const { onIntroduction } = callbacks;
     if (type === FrameType.Introduce && onIntroduction !== undefined) {
       connection.onFrame = unexpectedFrame;
       return onIntroduction(decodeIntroduction(buffer, start, end));
     }
-    if (type === FrameType.Redirect && onRedirect !== undefined) {
-      const redirect = decodeRedirect(buffer, start, end);
-      connection.onClose = () => {
-        timer.cancel();
-        onRedirect(redirect);
-      };
-      connection.close();
-      return;
-    }
     if (type !== FrameType.Hello) {
-      const detail = `frame type ${type} came before HELLO: is ${connection.remote} a kvorum node?`;
+      const question = `is ${connection.remote} a node of a supported kvorum release?`;
+      const detail = `frame type ${type} came before HELLO: ${question}`;
       throw new KvorumError(ErrorCode.HelloExpected, detail);
     }
     const received = decodeHello(buffer, start, end);
-    if (received.clusterId !== hello.clusterId) callbacks.onRestored?.(received.clusterId);
     checkHelloResponse(hello, received, connection.remote, versionMin);
     callbacks.onHello?.(received);
     timer.cancel();

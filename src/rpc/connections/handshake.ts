@@ -116,14 +116,13 @@ export type Introducer = {
   /**
    * Receives a peer's introduction, before any Raft message on that connection.
    *
-   * @param introduction undefined if the peer sent none
    * @param isDialled whether this member opened the connection
    * @param address the address that was dialled, or the host that has dialled
    * @throws KvorumError if the connection must be refused
    */
   readonly receiveIntroduction: (
     peerId: NodeId,
-    introduction: Introduction | undefined,
+    introduction: Introduction,
     isDialled: boolean,
     address: string,
   ) => void;

@@ -13,7 +13,7 @@ import {
   PEER_SILENCE_MAX_MS,
 } from '../../../include/rpc.ts';
 import type { Clock } from '../../base/clock.ts';
-import { decodeIntroduction, introductionFor, writeIntroduction } from '../codecs/introduction.ts';
+import { decodeIntroduction, writeIntroduction } from '../codecs/introduction.ts';
 import { checkTlsRole } from './check-tls-role.ts';
 import type { Connection } from './connection.ts';
 import type { Introducer } from './handshake.ts';
@@ -55,6 +55,5 @@ export function compareAndRefuse(
     }
     connection.reject(error);
   };
-  const own = introductionFor(hello.version, introducer.introduce(hello.nodeId));
-  writeIntroduction(connection.writer, own);
+  writeIntroduction(connection.writer, introducer.introduce(hello.nodeId));
 }

@@ -30,8 +30,6 @@ import {
   PROTOCOL_VERSION,
   RECONNECT_MAX_MS,
   RECONNECT_MIN_MS,
-  sinceVersion,
-  supports,
 } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
 import { backoffMs, RECONNECT } from '../../base/backoff.ts';
@@ -39,9 +37,10 @@ import type { Clock, Timer } from '../../base/clock.ts';
 import { Histogram } from '../../base/metrics.ts';
 import type { Random } from '../../base/random.ts';
 import { decodeStamp, writePing } from '../codecs/connection.ts';
-import { introductionFor, writeIntroduction } from '../codecs/introduction.ts';
+import { writeIntroduction } from '../codecs/introduction.ts';
 import { decodeMessageBetween, isMessageType, writeMessage } from '../codecs/raft.ts';
 import { writeReport } from '../codecs/report.ts';
+import { malformed } from '../frames/body-reader.ts';
 import type { FlushQueue } from '../frames/flush-queue.ts';
 import type { Connection, OnClose, OnFrame } from './connection.ts';
 import { dial, type OpenStream } from './dial.ts';
@@ -80,10 +79,6 @@ export type PeerLinkOptions = {
   readonly introducer?: Introducer | undefined;
   /** Receives a Raft message, already checked to be from the peer and to this member. */
   readonly onMessage: (message: CoreMessage) => void;
-  /** The peer's cluster was restored from this member's list of members, under another id. */
-  readonly onRestored?: ((clusterId: bigint) => void) | undefined;
-  /** The peer refused this member's connection, permanently or until the cause is fixed. */
-  readonly onRejected: (peerId: NodeId, error: KvorumError) => void;
   /** The link came online: messages now reach the peer. */
   readonly onOnline: (peerId: NodeId) => void;
   /** The link went offline: messages are dropped. */
@@ -210,19 +205,16 @@ export class PeerLink {
     return false;
   }
 
-  /** Sends a report about this member, unless the peer is offline or does not know the frame. */
+  /** Sends a report about this member, unless the peer is offline. */
   report(report: MemberReport): void {
-    if (!supports(this.#peerVersion, report.type)) return;
     if (this.#isOnline) writeReport(this.#connection!.writer, report);
   }
 
-  /** Sends this member's current introduction, if the peer is online and knows the frame. */
+  /** Sends this member's current introduction, if the peer is online. */
   introduce(): void {
     const { introducer, peerId } = this.#options;
     if (introducer === undefined || !this.#isOnline) return;
-    if (!supports(this.#peerVersion, FrameType.Introduce)) return;
-    const own = introductionFor(this.#peerVersion, introducer.introduce(peerId));
-    writeIntroduction(this.#connection!.writer, own);
+    writeIntroduction(this.#connection!.writer, introducer.introduce(peerId));
   }
 
   /** Closes the connection, so that the link dials again and repeats the handshake. */
@@ -302,7 +294,6 @@ export class PeerLink {
       {
         onHello: (received) => this.#onHello(connection, received),
         onIntroduction: (received) => this.#compareHistories(connection, received),
-        onRestored: this.#options.onRestored,
         onReady: () => this.#goOnline(connection),
         onFailed: (reason, error) => {
           const isRefused =
@@ -320,24 +311,25 @@ export class PeerLink {
   /** Returns the cluster id that a wiped member of this restored cluster would compute. */
   #bornId(): bigint | undefined {
     const { introducer, peerId } = this.#options;
-    return introducer?.introduce(peerId).ids?.bornId || undefined;
+    return introducer?.introduce(peerId).ids.bornId || undefined;
   }
 
-  #onHello(connection: Connection, { introduction, version, clusterId }: Hello): void {
+  #onHello(connection: Connection, { introduction, clusterId }: Hello): void {
     const { introducer, peerId } = this.#options;
     if (introducer === undefined) return;
+    if (introduction === undefined) throw malformed('introduction', 'missing from HELLO');
     if (clusterId !== this.#options.clusterId) {
-      if (introduction?.ids !== undefined) this.#compareHistories(connection, introduction);
+      this.#compareHistories(connection, introduction);
       const reason = `${this.#remote} does not belong to this restored cluster`;
       throw new KvorumError(ErrorCode.ClusterMismatch, reason);
     }
     // Taken first, so that both sides judge each other from the same two introductions.
-    const own = introductionFor(version, introducer.introduce(peerId));
+    const own = introducer.introduce(peerId);
     try {
       introducer.receiveIntroduction(peerId, introduction, true, this.#remote);
     } catch (cause) {
       // The peer may not know this member's address, and would never learn why it is refused.
-      if (introduction) writeIntroduction(connection.writer, own);
+      writeIntroduction(connection.writer, own);
       throw cause;
     }
   }
@@ -345,8 +337,7 @@ export class PeerLink {
   #compareHistories(connection: Connection, received: Introduction): void {
     const { introducer, peerId } = this.#options;
     if (introducer === undefined) return;
-    const version = sinceVersion(received.ids === undefined ? 'standing' : 'cluster-ids');
-    writeIntroduction(connection.writer, introductionFor(version, introducer.introduce(peerId)));
+    writeIntroduction(connection.writer, introducer.introduce(peerId));
     introducer.compareHistories(peerId, received, true, this.#remote);
   }
 
@@ -375,8 +366,6 @@ export class PeerLink {
     // An empty peer waits only FOUNDING_WAIT_MS, so the time of a slow attempt counts as backoff.
     const tookMs = this.#options.clock.nowMs() - this.#dialledMs;
     this.#waitAndDial(Math.max(RECONNECT_MIN_MS, RECONNECT_MAX_MS - tookMs));
-    const { peerId, onRejected } = this.#options;
-    if (reason === CloseReason.Refused) onRejected(peerId, error);
   }
 
   /** Logs each cause of failure once. A peer that may still be starting gets only an info line. */

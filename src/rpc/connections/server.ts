@@ -15,12 +15,7 @@
 import type { Duplex } from 'node:stream';
 import { LIMITS, type Limits } from '../../../include/limits.ts';
 import type { Log } from '../../../include/log.ts';
-import {
-  type CoreMessage,
-  type Introduction,
-  NO_NODE,
-  type NodeId,
-} from '../../../include/node.ts';
+import { type CoreMessage, NO_NODE, type NodeId } from '../../../include/node.ts';
 import {
   CLIENTS_QUEUED_BYTES_MAX,
   CloseReason,
@@ -39,12 +34,11 @@ import {
   PROTOCOL_VERSION,
   type Redirect,
   type RelayedClient,
-  supports,
 } from '../../../include/rpc.ts';
 import type { Clock, Timer } from '../../base/clock.ts';
 import type { PortTls } from '../../tls/member-tls.ts';
 import { writeHello, writeRedirect } from '../codecs/connection.ts';
-import { decodeIntroduction, introductionFor } from '../codecs/introduction.ts';
+import { decodeIntroduction } from '../codecs/introduction.ts';
 import { decodeMessageBetween, writeMessage } from '../codecs/raft.ts';
 import { decodeReport, isReportType } from '../codecs/report.ts';
 import type { FlushQueue } from '../frames/flush-queue.ts';
@@ -374,10 +368,8 @@ export class Server {
   }
 
   /** Returns whether the histories are compared before the caller is refused for its id. */
-  #comparesHistories({ role, version }: Hello): boolean {
-    const { introducer, protocolVersion = PROTOCOL_VERSION } = this.#options;
-    if (role !== ConnectionRole.Peer || introducer === undefined) return false;
-    return supports(Math.min(version, protocolVersion), 'standing');
+  #comparesHistories({ role }: Hello): boolean {
+    return role === ConnectionRole.Peer && this.#options.introducer !== undefined;
   }
 
   /** @throws KvorumError TlsExpected, CertificateRefused, RoleRefused */
@@ -399,45 +391,27 @@ export class Server {
    * and so knows only the cluster id derived from the member list. A member of the cluster before
    * the restore has that id too, and may know this machine under another node id.
    */
-  #isLostMember({ role, version, clusterId, targetId }: Hello): boolean {
-    const { bornId, nodeId } = this.#options;
-    const mayRejoin = role === ConnectionRole.Peer && supports(version, 'incarnations');
-    const isMeant = targetId === nodeId || supports(version, 'cluster-ids');
-    return mayRejoin && clusterId !== 0n && clusterId === bornId?.() && isMeant;
+  #isLostMember(hello: Hello): boolean {
+    const { clusterId } = hello;
+    const isBornId = clusterId !== 0n && clusterId === this.#options.bornId?.();
+    return isBornId && this.#comparesHistories(hello);
   }
 
-  /** Shows the actual cluster id, in an introduction or for older peers in a HELLO, and closes. */
+  /** Shows the actual cluster id in an introduction, and closes. */
   #refuseLostMember(connection: Connection, hello: Hello): void {
-    const { clusterId, nodeId, protocolVersion: version = PROTOCOL_VERSION } = this.#options;
     const { introducer, clock } = this.#options;
     const detail =
       `node ${hello.nodeId} has a data directory that ` +
       'does not belong to this restored cluster';
     const error = new KvorumError(ErrorCode.ClusterMismatch, detail);
-    if (introducer !== undefined && supports(Math.min(hello.version, version), 'cluster-ids')) {
-      return compareAndRefuse(connection, hello, error, { introducer, clock });
-    }
-    this.#checkRole(connection, hello);
-    writeHello(connection.writer, {
-      version,
-      role: hello.role,
-      clusterId,
-      nodeId,
-      targetId: hello.nodeId,
-    });
-    connection.end(CloseReason.Protocol, error);
+    compareAndRefuse(connection, hello, error, { introducer: introducer!, clock });
   }
 
   #acceptHello(connection: Connection, hello: Hello): void {
     const { clusterId, nodeId, limits = LIMITS, introducer } = this.#options;
     connection.hello = hello;
-    const isIntroduced =
-      hello.role === ConnectionRole.Peer && supports(hello.version, 'incarnations');
-    const introduction = isIntroduced ? introducer?.introduce(hello.nodeId) : undefined;
     const { protocolVersion: version = PROTOCOL_VERSION, lineage } = this.#options;
-    const sendsLineage =
-      hello.role === ConnectionRole.Client &&
-      supports(Math.min(hello.version, version), 'standing');
+    const isPeer = hello.role === ConnectionRole.Peer;
     writeHello(connection.writer, {
       version,
       role: hello.role,
@@ -445,8 +419,8 @@ export class Server {
       clusterId: hello.clusterId === 0n ? 0n : clusterId,
       nodeId,
       targetId: hello.nodeId,
-      ...(introduction && { introduction: introductionFor(hello.version, introduction) }),
-      ...(sendsLineage && lineage && { lineage: lineage() }),
+      ...(isPeer && introducer && { introduction: introducer.introduce(hello.nodeId) }),
+      ...(hello.role === ConnectionRole.Client && lineage && { lineage: lineage() }),
     });
     switch (hello.role) {
       case ConnectionRole.Client:
@@ -468,8 +442,7 @@ export class Server {
   #adoptPeer(connection: Connection, peerId: NodeId): void {
     const { nodeId, introducer, onMessage, onReport, onPeer, onPeerLost } = this.#options;
     let isAccepted = false;
-    const accept = (introduction: Introduction | undefined): void => {
-      introducer?.receiveIntroduction(peerId, introduction, false, addressOf(connection));
+    const accept = (): void => {
       if (isAccepted) return;
       isAccepted = true;
       this.#unintroduced.delete(connection);
@@ -477,8 +450,14 @@ export class Server {
     };
     connection.onFrame = (_connection, type, _id, buffer, start, end) => {
       if (type === FrameType.Pong) return;
-      if (type === FrameType.Introduce) return accept(decodeIntroduction(buffer, start, end));
-      if (!isAccepted) accept(undefined);
+      if (type === FrameType.Introduce) {
+        const introduction = decodeIntroduction(buffer, start, end);
+        introducer?.receiveIntroduction(peerId, introduction, false, addressOf(connection));
+        return accept();
+      }
+      if (!isAccepted) {
+        throw new KvorumError(ErrorCode.FrameUnknown, `frame type ${type} came before INTRODUCE`);
+      }
       if (isReportType(type)) return onReport(peerId, decodeReport(type, buffer, start, end));
       onMessage(decodeMessageBetween(peerId, nodeId, type, buffer, start, end));
     };
@@ -487,9 +466,7 @@ export class Server {
       if (isAccepted) onPeerLost(peerId, reason, error);
     };
     this.#unintroduced.add(connection);
-    if (introducer === undefined || !supports(connection.hello!.version, 'incarnations')) {
-      accept(undefined);
-    }
+    if (introducer === undefined) accept();
   }
 
   #keepTraffic(connection: Connection): void {

@@ -32,7 +32,7 @@ import { malformed } from '../frames/body-reader.ts';
  */
 export type SnapshotReceiver = {
   readonly onBegin: (meta: SnapshotMeta) => void | Promise<void>;
-  /** Called at most once, before the first chunk. A sender of an earlier release omits it. */
+  /** Called at most once, before the first chunk. */
   readonly onSizes?: (sizes: readonly TableSize[]) => void;
   /** The receiver may retain the chunk; it is never modified. */
   readonly onChunk: (chunk: Buffer) => void | Promise<void>;

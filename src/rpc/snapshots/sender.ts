@@ -23,7 +23,6 @@ import {
   SNAPSHOT_QUEUED_BYTES,
   SNAPSHOT_SILENCE_MAX_MS,
   type SnapshotTotals,
-  supports,
 } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
@@ -131,13 +130,11 @@ class OutgoingStream {
   }
 
   async run(): Promise<SnapshotTotals> {
-    const { meta, sizes, nextChunk, protocolVersion = PROTOCOL_VERSION } = this.#options;
+    const { meta, sizes, nextChunk } = this.#options;
     await this.#until(() => this.#isReady);
     const { writer } = this.connection;
     writeSnapshotBegin(writer, STREAM_ID, meta);
-    const version = Math.min(protocolVersion, this.connection.hello?.version ?? 0);
-    if (sizes !== undefined && supports(version, 'peer-snapshot-sizes'))
-      writeSnapshotSizes(writer, STREAM_ID, sizes);
+    if (sizes !== undefined) writeSnapshotSizes(writer, STREAM_ID, sizes);
     let bytes = 0;
     let checksum = 0;
     for (;;) {

@@ -90,8 +90,8 @@ export class SimDirectory {
       saveIncarnation: (own) => {
         metadata.own = own;
       },
-      saveFormat: (holds) => {
-        metadata.holdsIncarnations = holds;
+      saveFormat: () => {
+        metadata.holdsIncarnations = true;
       },
       ...standingFilesOf(metadata),
       bornId: metadata.bornId,

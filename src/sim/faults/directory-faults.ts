@@ -182,7 +182,9 @@ function connectAsEarlierCluster(targets: FaultTargets, random: Random): string 
   wire.resume();
   const { clusterId } = target.options.cluster;
   const hello = { version: PROTOCOL_VERSION, role: ConnectionRole.Peer, clusterId };
-  const claim = { incarnation: 1, isRejoining: false, isUpgraded: false, recorded: 2 };
+  const own = target.node!.member.cluster.incarnationGuard.introduce(absent.id);
+  const evidence = { ...own.evidence, hasMajority: false, ancestors: [] };
+  const claim = { ...own, incarnation: 1, isUpgraded: false, recorded: 2, evidence };
   const isAppend = ({ type }: CoreMessage): boolean => type === MessageType.Append;
   const append = forgeMessages(raft, raft.term + 10).find(isAppend)!;
   wire.write(bytesOf((w) => writeHello(w, { ...hello, nodeId: absent.id, targetId: raft.id })));

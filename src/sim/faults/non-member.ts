@@ -21,6 +21,7 @@ import type { Random } from '../../base/random.ts';
 import { lastIndexOf, lastTermOf } from '../../node/raft/log.ts';
 import type { Raft } from '../../node/raft/raft.ts';
 import { decodeError, writeHello } from '../../rpc/codecs/connection.ts';
+import { writeIntroduction } from '../../rpc/codecs/introduction.ts';
 import { writeMessage } from '../../rpc/codecs/raft.ts';
 import { FrameReader } from '../../rpc/frames/reader.ts';
 import type { SimNode } from '../cluster/sim-node.ts';
@@ -98,7 +99,7 @@ function impersonateMember(targets: FaultTargets, node: SimNode, random: Random)
   const { world, network, clients } = targets;
   const process = clients()[random.below(clients().length)]?.process;
   const to = node.id;
-  const { raft } = node.node?.member ?? {};
+  const { raft, cluster } = node.node?.member ?? {};
   const from = raft?.others[random.below(raft.others.length)]?.id;
   if (process === undefined || raft === undefined || from === undefined) return;
   const { clusterId } = node.options.cluster;
@@ -114,6 +115,8 @@ function impersonateMember(targets: FaultTargets, node: SimNode, random: Random)
     const hello = { version: PROTOCOL_VERSION, role: ConnectionRole.Peer, targetId: to };
     wire.write(bytesOf((w) => writeHello(w, { ...hello, clusterId, nodeId })));
     if (nodeId === from) continue;
+    const introduction = cluster!.incarnationGuard.introduce(nodeId);
+    wire.write(bytesOf((w) => writeIntroduction(w, { ...introduction, recorded: 0 })));
     const append = forgeMessages(raft, raft.term).find(({ type }) => type === MessageType.Append);
     if (append !== undefined) wire.write(bytesOf((w) => writeMessage(w, { ...append, from })));
   }

@@ -5,13 +5,13 @@ import { MessageType } from '../../../include/node.ts';
 import { ConnectionRole, FrameType, PROTOCOL_VERSION } from '../../../include/rpc.ts';
 import { unpackMessage } from '../../../src/base/raft-message.ts';
 import { createRandom } from '../../../src/base/random.ts';
-import { NOT_INTRODUCED } from '../../../src/node/standing/introductions.ts';
 import { writeHello } from '../../../src/rpc/codecs/connection.ts';
 import { writeIntroduction } from '../../../src/rpc/codecs/introduction.ts';
 import { writeMessage } from '../../../src/rpc/codecs/raft.ts';
 import { bytesOf, framesOf } from '../../../src/sim/faults/frames.ts';
 import { SimNetwork } from '../../../src/sim/world/network.ts';
 import { World } from '../../../src/sim/world/world.ts';
+import { PLAIN_INTRODUCTION } from '../../support/rpc/introduction.ts';
 
 const PROFILE = {
   latencyMs: 1,
@@ -53,7 +53,7 @@ t.test('a message written before the connection opens follows the handshake', as
     });
     const wire = network.dialerFor(client)('', 7001);
     wire.write(bytesOf((w) => writeHello(w, { ...HELLO, clusterId: 1n })));
-    wire.write(bytesOf((w) => writeIntroduction(w, NOT_INTRODUCED)));
+    wire.write(bytesOf((w) => writeIntroduction(w, PLAIN_INTRODUCTION)));
     wire.write(bytesOf((w) => writeMessage(w, HEARTBEAT)));
     await world.run();
     received.add(String(framesOf(Buffer.concat(chunks)).map(({ type }) => type)));

@@ -168,13 +168,6 @@ const connectionFrames: Sample<unknown>[] = [
   sample({
     name: 'INTRODUCE',
     type: FrameType.Introduce,
-    draw: drawIntroduction,
-    decode: decodeIntroduction,
-    write: (writer, _id, introduction) => writeIntroduction(writer, introduction),
-  }),
-  sample({
-    name: 'INTRODUCE with evidence',
-    type: FrameType.Introduce,
     draw: (random) => ({
       ...drawIntroduction(random),
       evidence: {
@@ -185,16 +178,15 @@ const connectionFrames: Sample<unknown>[] = [
         hasMajority: random.below(2) === 0,
         isBlank: random.below(2) === 0,
         isStopped: random.below(2) === 0,
-        rival: generateIncarnation(random),
+        reserved: 0,
         ancestors: Array.from({ length: random.below(ANCESTORS_MAX + 1) }, () => ({
           history: generateIncarnation(random),
           index: random.below(2 ** 32),
         })),
       },
+      ids: { clusterId: BigInt(random.below(2 ** 32)), bornId: BigInt(random.below(2 ** 32)) },
     }),
     decode: decodeIntroduction,
-    // Without its evidence, it is the introduction of version 6.
-    isCutRefused: false,
     write: (writer, _id, introduction) => writeIntroduction(writer, introduction),
   }),
   sample({

@@ -2,7 +2,6 @@
 
 import t from 'tap';
 import { STAMP_INTERVAL_MS } from '../../../../include/kvstore.ts';
-import { sinceVersion } from '../../../../include/rpc.ts';
 import { createSystemClock } from '../../../../src/base/clock.ts';
 import { runCommand } from '../../../support/commands/fake-terminal.ts';
 import { addUser, enableAuth, PASSWORD } from '../../../support/node/admit/auth-fixture.ts';
@@ -81,11 +80,4 @@ t.test('get rejects a time that is uncertain, compacted or malformed', async (t)
   t.match((await run('get k --time 2999-01-01T00:00Z')).err, /is in the future/);
   t.match((await run('get k --time yesterday')).err, /expected a time with its zone/);
   t.match((await run('get k --time 1s --rev 4')).err, /--rev or --time, not both/);
-});
-
-t.test('history works without times on an older release', async (t) => {
-  const { putOn, run } = await start(t, { protocolVersion: sinceVersion('stamps') - 1 });
-  await putOn('10');
-  t.equal((await run('history k --times')).out, '- 2 PUT 1 "10"\n');
-  t.equal((await run('get k --time 1s')).exitCode, 1);
 });

@@ -65,7 +65,6 @@ t.test('rate limits are set, replaced and deleted, and prevent a downgrade', asy
     (await run('rate-limit list')).out,
     /TO\n +200 +- +- +enforce +user x\n +- +5.0 MB +- +log-only +prefix x\n$/,
   );
-  t.match((await run('downgrade validate 0.3')).err, 'quotas and rate limits: delete them first');
   t.equal((await run('rate-limit delete user x')).out, 'Rate limit deleted for user x\n');
   await client.deleteRateLimit({ prefix: 'x' });
   t.strictSame((await client.quotas()).rateLimits, []);
@@ -90,9 +89,4 @@ t.test('invalid arguments are rejected with a message', async (t) => {
   await t.rejects(client.setQuota('a', { hardKeys: 1.5 }), /whole number/);
   await t.rejects(client.setQuota('a'.repeat(1_025), { hardKeys: 1 }), /the limit is 1024/);
   await t.rejects(client.setRateLimit({ user: 'a', prefix: 'a' }, { watchesMax: 1 }), /either/);
-});
-
-t.test('a cluster that is being downgraded accepts no quota', async (t) => {
-  t.equal((await run('downgrade enable 0.3')).exitCode, 0);
-  await t.rejects(client.setQuota('a', { hardKeys: 1 }), { code: ErrorCode.ClusterTooOld });
 });

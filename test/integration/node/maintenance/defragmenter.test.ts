@@ -198,9 +198,3 @@ t.test('a member stops in mid-copy, and its directory is defragmented offline', 
     err: /the store had/,
   });
 });
-
-t.test('`kvorum defrag` succeeds on a member of release 0.2', async (t) => {
-  const cluster = await GrowingCluster.start(t, { protocolVersion: 5 });
-  const outcome = await runCommand(['defrag', '--endpoints', `127.0.0.1:${cluster.ports.get(0)}`]);
-  t.match(outcome, { exitCode: 0, err: /left unchanged: releases before 0\.3/ });
-});

@@ -9,15 +9,11 @@ import { until } from '../../../support/wait.ts';
 
 t.setTimeout(280_000);
 
-/**
- * A long election timeout, so that a busy machine causes no elections, and a protocol version that
- * is too old for automatic repair (see repair.test.ts).
- */
+/** A long election timeout, so that a busy machine causes no elections. */
 const PATIENT = {
   maintenance: { corruptCheckMs: 300 },
   heartbeatMs: 100,
   electionMs: 1_000,
-  protocolVersion: 2,
 };
 
 async function startThree(t: Parameters<typeof GrowingCluster.start>[0]): Promise<GrowingCluster> {
@@ -30,9 +26,14 @@ async function startThree(t: Parameters<typeof GrowingCluster.start>[0]): Promis
   return cluster;
 }
 
-/** Stops a node, changes what its disk holds, and starts it again. */
+/** Stops a node, changes what its disk holds, and starts it again. No repair reaches it. */
 async function corrupt(cluster: GrowingCluster, id: number): Promise<void> {
   await cluster.stopNode(id);
+  for (const { member } of cluster.nodes.values()) {
+    const { transport } = member.options;
+    const { sendSnapshot } = transport;
+    transport.sendSnapshot = (to, onDone) => to !== id && sendSnapshot(to, onDone);
+  }
   await garble(cluster.directoryOf(id));
   await cluster.startNode(id);
 }

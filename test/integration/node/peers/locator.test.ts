@@ -9,7 +9,6 @@ import { parseNodesConf } from '../../../../src/node/peers/nodes-conf.ts';
 import { PeerRoute } from '../../../../src/node/peers/peer-route.ts';
 import { openTcp } from '../../../../src/rpc/connections/dial.ts';
 import { freePorts } from '../../../support/free-ports.ts';
-import { openGateway } from '../../../support/gateway/ask-gateway.ts';
 import { nodeOptionsOf } from '../../../support/node/growing-cluster.ts';
 import { ManualClock } from '../../../support/rpc/manual-clock.ts';
 import { nextTick, until } from '../../../support/wait.ts';
@@ -57,21 +56,6 @@ t.test('two members that have both moved find each other through the third', asy
   await until(() => one.leader >= 1 && two.leader === one.leader);
   t.equal(one.term, two.term, 'they have a leader without the third');
 });
-
-t.test(
-  'beside members of 0.3, a starting member is ready once it reaches all voters',
-  async (t) => {
-    const { nodes, ports, restart, untilConnected } = await startPods(t, { protocolVersion: 6 });
-    const { clusterId, transport } = nodes[0]!.member.options;
-    await nodes[2]!.stop();
-    await until(() => !transport.peers().every(({ isOnline }) => isOnline));
-    const page = await openGateway(t, `127.0.0.1:${ports[0]}`, clusterId);
-    t.match(await page('/readyz/peers_reached'), { status: 503, text: /pod-2.test has not been/ });
-    await restart(2, '127.0.0.1');
-    await untilConnected();
-    t.equal((await page('/readyz/peers_reached')).status, 200);
-  },
-);
 
 /** A locator with one offline peer. `calls` lists the detours and disconnections. */
 function locate(address: string, resolved: string[] = []) {

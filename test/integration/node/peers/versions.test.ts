@@ -1,42 +1,15 @@
 /** Mixed-version clusters: new features wait until all members support them. */
 
 import t from 'tap';
-import {
-  AlarmAction,
-  AlarmKind,
-  AuthAction,
-  CLUSTER,
-  DowngradeAction,
-  OLD_KEY_BYTES_MAX,
-  PermissionType,
-  type TxnOp,
-} from '../../../../include/kvstore.ts';
+import { DowngradeAction } from '../../../../include/kvstore.ts';
 import type { LogFields } from '../../../../include/log.ts';
-import { protocolVersionOf } from '../../../../include/release.ts';
-import {
-  type Command,
-  ErrorCode,
-  FrameType,
-  PROTOCOL_VERSION,
-  sinceVersion,
-} from '../../../../include/rpc.ts';
-import { versionOfCommand } from '../../../../src/node/peers/versions.ts';
+import { ErrorCode, PROTOCOL_VERSION, WIRE_VERSION_MIN } from '../../../../include/rpc.ts';
 import { startLoad } from '../../../support/cluster/load.ts';
-import {
-  deleteOf,
-  delOp,
-  putOf,
-  putOp,
-  rangeOp,
-  txnOf,
-  txnOp,
-} from '../../../support/kvstore/store-requests.ts';
 import { GrowingCluster } from '../../../support/node/growing-cluster.ts';
 import { createTestLog, type LogLine } from '../../../support/rpc/test-server.ts';
 import { until } from '../../../support/wait.ts';
 
-/** The last version without v2 keys and long keys. */
-const OLDER = sinceVersion(FrameType.V2Write) - 1;
+const OLDER = WIRE_VERSION_MIN;
 
 t.setTimeout(240_000);
 
@@ -47,7 +20,7 @@ async function untilVersion(cluster: GrowingCluster, version: number): Promise<v
   }
 }
 
-t.test('the cluster version and its features wait for the last member to upgrade', async (t) => {
+t.test('the cluster version waits for the last member to upgrade', async (t) => {
   const cluster = await GrowingCluster.start(t, { protocolVersion: OLDER });
   const client = cluster.client();
   const second = await cluster.addVoter(client);
@@ -63,20 +36,12 @@ t.test('the cluster version and its features wait for the last member to upgrade
   const leader = await cluster.leader();
   await load.nextAcknowledgement();
   t.equal(cluster.nodes.get(leader)?.member.store.clusterVersion(), OLDER);
-  await t.rejects(client.v2.put('/a', '1'), {
-    code: ErrorCode.ClusterTooOld,
-    message: /upgrade all of them/,
-  });
-  const longKey = 'k'.repeat(OLD_KEY_BYTES_MAX + 1);
-  await t.rejects(client.put(longKey, '1'), { code: ErrorCode.ClusterTooOld });
   const status = await client.status({ endpoint: `127.0.0.1:${cluster.ports.get(second)}` });
   t.match(status, { protocolVersion: PROTOCOL_VERSION, clusterVersion: OLDER });
 
   await cluster.stopNode(0);
   await cluster.startNode(0, { protocolVersion: PROTOCOL_VERSION });
   await untilVersion(cluster, PROTOCOL_VERSION);
-  t.match(await client.v2.put('/a', '1'), { index: 1 });
-  await client.put(longKey, '1');
   await load.stop();
   const { kvs } = await client.range('load/', { prefix: true });
   const found = new Map(kvs.map(({ key, value }) => [String(key), String(value)]));
@@ -117,32 +82,30 @@ t.test('a member older than its cluster is refused, and does not start', async (
   });
 });
 
-t.test('a newer command is rejected after a downgrade entry, applied or not', async (t) => {
-  const cluster = await GrowingCluster.start(t);
-  const client = cluster.client();
-  await untilVersion(cluster, PROTOCOL_VERSION);
-  // After this, the client has a session and sends its writes immediately.
-  await client.v2.put('/a', '1');
-  await client.v2.delete('/a');
-  const version = protocolVersionOf('0.1');
-  const [back, late] = await Promise.allSettled([
-    client.downgrade({ action: DowngradeAction.Enable, version }),
-    client.v2.put('/a', '1'),
-  ]);
-  t.match(back, { status: 'fulfilled', value: { clusterVersion: PROTOCOL_VERSION } });
-  t.match(late, { status: 'rejected', reason: { code: ErrorCode.ClusterTooOld } });
+t.test(
+  'a downgrade goes only to the previous release, and holds until it is cancelled',
+  async (t) => {
+    const cluster = await GrowingCluster.start(t);
+    const client = cluster.client();
+    await untilVersion(cluster, PROTOCOL_VERSION);
+    const version = OLDER;
+    await t.rejects(client.downgrade({ action: DowngradeAction.Enable, version: version - 1 }), {
+      code: ErrorCode.DowngradeTargetInvalid,
+    });
+    const reply = await client.downgrade({ action: DowngradeAction.Enable, version });
+    t.equal(reply.clusterVersion, PROTOCOL_VERSION);
 
-  // All earlier entries are trimmed from the log, so that older members can join.
-  const { member } = cluster.nodes.get(0)!;
-  t.equal(member.background.logTrim.versionMin, PROTOCOL_VERSION);
-  await until(() => member.background.logTrim.versionMin === version);
-  t.ok(member.raft.log.startIndex > 0);
-  t.equal(member.store.clusterVersion(), version, 'the version is not raised automatically');
+    // All earlier entries are trimmed from the log, so that older members can join.
+    const { member } = cluster.nodes.get(0)!;
+    t.equal(member.background.logTrim.versionMin, PROTOCOL_VERSION);
+    await until(() => member.background.logTrim.versionMin === version);
+    t.ok(member.raft.log.startIndex > 0);
+    t.equal(member.store.clusterVersion(), version, 'the version is not raised automatically');
 
-  await client.downgrade({ action: DowngradeAction.Cancel, version: 0 });
-  t.match(await client.v2.put('/a', '1'), { index: 1 });
-  t.equal(member.background.logTrim.versionMin, PROTOCOL_VERSION);
-});
+    await client.downgrade({ action: DowngradeAction.Cancel, version: 0 });
+    t.equal(member.background.logTrim.versionMin, PROTOCOL_VERSION);
+  },
+);
 
 t.test('a member that missed the start of a downgrade does not end it as leader', async (t) => {
   const cluster = await GrowingCluster.start(t);
@@ -151,7 +114,7 @@ t.test('a member that missed the start of a downgrade does not end it as leader'
   const late = await cluster.addVoter(client);
   await untilVersion(cluster, PROTOCOL_VERSION);
   await cluster.stopNode(late);
-  const version = protocolVersionOf('0.2');
+  const version = OLDER;
   const enable = { action: DowngradeAction.Enable, version };
   await client.downgrade(enable);
   // Once the others have trimmed their logs, the stopped member can only get a snapshot.
@@ -172,49 +135,9 @@ t.test('cancelling a downgrade succeeds when it has ended already', async (t) =>
   const cluster = await GrowingCluster.start(t);
   const client = cluster.client();
   await untilVersion(cluster, PROTOCOL_VERSION);
-  await client.downgrade({ action: DowngradeAction.Enable, version: protocolVersionOf('0.2') });
+  await client.downgrade({ action: DowngradeAction.Enable, version: OLDER });
   for (const attempt of ['first', 'repeated']) {
     const reply = await client.downgrade({ action: DowngradeAction.Cancel, version: 0 });
     t.equal(reply.clusterVersion, PROTOCOL_VERSION, attempt);
   }
-});
-
-t.test('a command needs the version of its type, also within a session', async (t) => {
-  const body = { nodeId: 0, kind: AlarmKind.NoSpace, action: AlarmAction.Raise } as const;
-  t.equal(versionOfCommand({ type: FrameType.AlarmSet, body }), 2);
-  const command = { type: FrameType.LeaseRevoke, body: { id: 1n } } as const;
-  const sessionHeader = { session: 1, sequence: 1, acknowledged: 0 };
-  const once = { type: FrameType.Once, sessionHeader, command } as const;
-  t.equal(versionOfCommand(once), 1);
-  t.equal(versionOfCommand({ type: FrameType.As, principal: CLUSTER, command: once }), 4);
-  for (const type of Object.values(FrameType)) {
-    t.ok(sinceVersion(type) <= PROTOCOL_VERSION, `${type}`);
-  }
-});
-
-t.test('a write with keys too long for older members needs the version of long keys', async (t) => {
-  const longest = 'k'.repeat(OLD_KEY_BYTES_MAX);
-  const versions = (...commands: Command[]): number[] => commands.map(versionOfCommand);
-  const inTxn = (...ops: TxnOp[]): Command => ({
-    type: FrameType.Txn,
-    body: txnOf([], [], [txnOp([], ops)]),
-  });
-  const old = versions(
-    { type: FrameType.Put, body: putOf(longest, 'v') },
-    { type: FrameType.DeleteRange, body: deleteOf('a', `${longest}\0`) },
-    inTxn(putOp(longest, 'v'), delOp(`${longest}\0`)),
-  );
-  t.strictSame(old, [1, 1, 1]);
-  const permission = { type: PermissionType.Read, isDenial: false };
-  const key = Buffer.from(`${longest}kk`);
-  const grant = { ...permission, key, rangeEnd: Buffer.alloc(0) };
-  const body = { action: AuthAction.RoleGrantPermission, role: 'r', permission: grant };
-  const newer = versions(
-    { type: FrameType.Put, body: putOf(`${longest}k`, 'v') },
-    { type: FrameType.DeleteRange, body: deleteOf('a', `${longest}kk`) },
-    inTxn(putOp('a', 'v'), putOp(`${longest}k`, 'v')),
-    inTxn(rangeOp('a', `${longest}kk`)),
-    { type: FrameType.Auth, body },
-  );
-  t.ok(newer.every((version) => version === sinceVersion('long-keys')));
 });

@@ -21,14 +21,14 @@ import {
   NO_NODE,
   Relation,
 } from '../../../../include/node.ts';
-import { protocolVersionOf } from '../../../../include/release.ts';
-import { ErrorCode, FrameType, MemberStepKind, PROTOCOL_VERSION } from '../../../../include/rpc.ts';
+import { ErrorCode, FrameType, MemberStepKind } from '../../../../include/rpc.ts';
 import { healthProbe } from '../../../../src/base/health-probe.ts';
 import { connect } from '../../../../src/client/connect.ts';
 import { createLmdbLocation, storeFileOf } from '../../../../src/kvstore/lmdb/store-directory.ts';
 import { openStore } from '../../../../src/kvstore/store.ts';
 import { handleRead } from '../../../../src/node/admit/handlers.ts';
 import { NO_FLOW_CONTROL } from '../../../../src/node/respond/responder.ts';
+import { openDataDirectory } from '../../../../src/node/start/data-directory.ts';
 import { GrowingCluster } from '../../../support/node/growing-cluster.ts';
 import { until } from '../../../support/wait.ts';
 
@@ -36,8 +36,15 @@ t.setTimeout(280_000);
 
 const ALL = [0, 1, 2];
 const FORCE = { forcesNewCluster: true };
-const RELEASE_0_2 = { protocolVersion: protocolVersionOf('0.2') };
-const THIS_RELEASE = { protocolVersion: PROTOCOL_VERSION };
+
+/** A machine whose directory passes for one that was used without incarnations. */
+const UPGRADED = {
+  openDirectory: async (options) => {
+    const directory = await openDataDirectory(options);
+    const saveIncarnation = (own) => directory.saveIncarnation({ ...own, isUpgraded: true });
+    return { ...directory, saveIncarnation };
+  },
+};
 
 const memberOf = (cluster, id) => cluster.nodes.get(id).member;
 const wipe = (cluster, id) => rmSync(cluster.directoryOf(id), { recursive: true });
@@ -428,23 +435,6 @@ t.test('a member that is forced beside a working majority stops, and the rest go
   t.strictSame([...cluster.faults.keys()], []);
 });
 
-t.test('a forced member without a history number follows no leader while it waits', async (t) => {
-  const cluster = await GrowingCluster.start(t, { electionMs: 500, ...RELEASE_0_2 });
-  const client = cluster.client([0]);
-  await cluster.addVoter(client);
-  await cluster.addVoter(client);
-  await client.put('k', 'old');
-  for (const id of ALL) await read(cluster, id, 'k');
-  await stop(cluster, ...ALL);
-
-  await cluster.startNode(2, { ...FORCE, ...THIS_RELEASE, foundingWaitMs: 60_000 });
-  for (const id of [0, 1]) await cluster.startNode(id, THIS_RELEASE);
-  await cluster.client([0, 1]).put('k', 'new');
-  for (const id of [0, 1]) await read(cluster, id, 'k');
-  t.match(memberOf(cluster, 2).raft, { leader: NO_NODE });
-  t.strictSame(memberOf(cluster, 2).raft.configuration.voters, [2]);
-});
-
 /** Shows a member a peer that it does not know, and that has committed a later configuration. */
 function introduceLaterMember({ cluster: { incarnationGuard } }, position, more = {}) {
   const own = incarnationGuard.introduce(9);
@@ -474,10 +464,10 @@ t.test('a member stops if it commits in a later term than a change that it lacks
 });
 
 t.test('an upgraded sole founder stops for a later member without a history number', async (t) => {
-  const cluster = await GrowingCluster.start(t, RELEASE_0_2);
+  const cluster = await GrowingCluster.start(t, {}, UPGRADED);
   await cluster.client().put('k', 'alone');
   await stop(cluster, 0);
-  await cluster.startNode(0, THIS_RELEASE);
+  await cluster.startNode(0);
   await untilAdmitted(cluster, [0]);
   const member = memberOf(cluster, 0);
   const unnumbered = { cluster: NO_INCARNATION, recorded: NO_INCARNATION };
@@ -486,11 +476,11 @@ t.test('an upgraded sole founder stops for a later member without a history numb
 });
 
 t.test('a leader steps down for a later configuration without a history number', async (t) => {
-  const cluster = await GrowingCluster.start(t, { electionMs: 500, ...RELEASE_0_2 });
+  const cluster = await GrowingCluster.start(t, { electionMs: 500 }, UPGRADED);
   await cluster.addVoter(cluster.client([0]));
   await cluster.client([0]).put('k', 'old');
   await stop(cluster, 0, 1);
-  for (const id of [0, 1]) await cluster.startNode(id, THIS_RELEASE);
+  for (const id of [0, 1]) await cluster.startNode(id);
   await untilAdmitted(cluster, [0, 1]);
   const member = memberOf(cluster, await cluster.leader());
   const unnumbered = { cluster: NO_INCARNATION, recorded: NO_INCARNATION };

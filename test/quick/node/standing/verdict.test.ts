@@ -3,18 +3,15 @@
 import t from 'tap';
 import { Relation } from '../../../../include/node.ts';
 import { generationOf } from '../../../../src/node/standing/evidence.ts';
-import {
-  areForeign,
-  NOT_INTRODUCED,
-  withEvidence,
-} from '../../../../src/node/standing/introductions.ts';
+import { areForeign } from '../../../../src/node/standing/introductions.ts';
 import { judgeRival, Verdict } from '../../../../src/node/standing/verdict.ts';
+import { PLAIN_INTRODUCTION } from '../../../support/rpc/introduction.ts';
 
 const { Continue, Rejoin, Rival, Superseded } = Verdict;
 
 /** Returns the introduction of a member with data that lists its peer and has no majority. */
 function side(cluster, evidence = {}, more = {}) {
-  const plain = withEvidence({ ...NOT_INTRODUCED, incarnation: cluster * 10, cluster }, false);
+  const plain = { ...PLAIN_INTRODUCTION, incarnation: cluster * 10, cluster };
   return { ...plain, ...more, evidence: { ...plain.evidence, commitIndex: 9, ...evidence } };
 }
 

@@ -51,19 +51,15 @@ t.test('a directory without a readable incarnation gets a new one', async (t) =>
   t.equal(second.isUpgraded, true);
 });
 
-t.test('the format is 3 exactly while the data holds incarnations', async (t) => {
+t.test('the format is 3 once the data holds incarnations', async (t) => {
   const { path, open, restart } = await used(t);
   const format = (): string => fs.readFileSync(join(path, 'identity'), 'utf8').split('\n')[0]!;
-  for (const [holds, expected] of [
-    [true, 'format 3'],
-    [false, 'format 1'],
-  ] as const) {
-    const directory = await open();
-    directory.saveFormat(holds);
-    await directory.close();
-    await restart();
-    t.equal(format(), expected);
-  }
+  t.equal(format(), 'format 1');
+  const directory = await open();
+  directory.saveFormat();
+  await directory.close();
+  await restart();
+  t.equal(format(), 'format 3');
 });
 
 for (const moved of [[], ['store'], ['store', 'wal']]) {

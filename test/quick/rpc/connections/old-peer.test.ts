@@ -9,13 +9,13 @@ import {
   KvorumError,
   PROTOCOL_VERSION,
 } from '../../../../include/rpc.ts';
-import { NOT_INTRODUCED } from '../../../../src/node/standing/introductions.ts';
 import { decodeHello } from '../../../../src/rpc/codecs/connection.ts';
 import { writeIntroduction } from '../../../../src/rpc/codecs/introduction.ts';
+import { PLAIN_INTRODUCTION } from '../../../support/rpc/introduction.ts';
 import { RawClient } from '../../../support/rpc/raw-client.ts';
 import { CLUSTER_ID, startServer } from '../../../support/rpc/test-server.ts';
 
-const INTRODUCTION = { ...NOT_INTRODUCED, incarnation: 70, cluster: 7 };
+const INTRODUCTION = { ...PLAIN_INTRODUCTION, incarnation: 70, cluster: 7 };
 
 async function dialAs(t: Test, nodeId: NodeId): Promise<RawClient> {
   const { port } = await startServer(t, {

@@ -56,7 +56,6 @@ function createLink(t: Test, port: number, options: Partial<PeerLinkOptions> = {
     flushQueue: new FlushQueue(clock),
     log: createTestLog(lines),
     onMessage: () => {},
-    onRejected: () => {},
     onOnline: () => {
       transitions.push('online');
     },

@@ -8,8 +8,7 @@
  */
 
 import { DowngradeAction } from '../../../../include/kvstore.ts';
-import { MINOR_RELEASES } from '../../../../include/release.ts';
-import { PROTOCOL_VERSION } from '../../../../include/rpc.ts';
+import { PROTOCOL_VERSION, WIRE_VERSION_MIN } from '../../../../include/rpc.ts';
 import { flipLastGroup } from '../../../../src/sim/disk/wal-corruption.ts';
 import { EventKind } from '../../../../src/sim/world/host.ts';
 import type { Backups } from './backups.ts';
@@ -47,11 +46,6 @@ export type Stage = {
 
 /** A kind of accident. */
 export type Accident = (stage: Stage, victims: readonly Machine[]) => void | Promise<void>;
-
-/** The protocol versions of the earlier releases that a cluster may run or return to. */
-export const OLD_VERSIONS: readonly number[] = MINOR_RELEASES.slice(1, -1).map(
-  ({ protocolVersion }) => protocolVersion,
-);
 
 /** The time in which empty members elect a leader. */
 export const FOUNDING_MS = 3_000;
@@ -126,7 +120,7 @@ export const ACCIDENTS: Readonly<Record<string, Accident>> = {
     const request = (action: DowngradeAction, version: number): void => {
       for (const leader of leadersOf(site)) requestDowngrade(leader, { action, version });
     };
-    request(DowngradeAction.Enable, site.pick(OLD_VERSIONS));
+    request(DowngradeAction.Enable, WIRE_VERSION_MIN);
     pending.push(() => {
       report(site, 'downgrade cancelled');
       request(DowngradeAction.Cancel, 0);
@@ -157,7 +151,7 @@ export function takeImage(run: Run): Volume {
   return volume;
 }
 
-/** Upgrades one machine that runs an earlier release. */
+/** Upgrades one machine that runs the previous release. */
 export async function upgradeOne(stage: Stage): Promise<void> {
   const { site } = stage;
   const old = site.production.filter((each) => each.protocolVersion < PROTOCOL_VERSION);

@@ -17,7 +17,7 @@ import { Property, UndetectableCase } from './properties.ts';
 import { Rivals } from './rivals.ts';
 import type { Site } from './site.ts';
 import { Tracker } from './tracker.ts';
-import { isOldRelease, isSilentReplacement, isUnrecorded } from './undetectable.ts';
+import { isSilentReplacement, isUnrecorded } from './undetectable.ts';
 import type { MemoryLoss, Volume } from './volume.ts';
 import { startWorkload, type WorkloadObserver } from './workload.ts';
 
@@ -183,7 +183,7 @@ export class Checker implements RunObserver, WorkloadObserver {
     if (state !== undefined && state.history !== held) return;
     const detail = (): string =>
       `${machine.name} had data of ${held.name}, and has ${nameOf(state)}`;
-    must(isOldRelease(run), Property.NoEmptyReads, detail);
+    must(false, Property.NoEmptyReads, detail);
   }
 
   /** Checks that the history which a conflict names, or the loss that causes it, exists. */
@@ -220,7 +220,7 @@ export class Checker implements RunObserver, WorkloadObserver {
       );
     });
     const detail = (): string => `${run.machine.name} has ${nameOf(run.state)}`;
-    must(isRemoved || isOldRelease(run), Property.Removal, detail);
+    must(isRemoved, Property.Removal, detail);
   }
 }
 
@@ -249,13 +249,13 @@ function memoryLossOf({ provenance }: Volume, hadStandIn: boolean): MemoryLoss['
 
 /** Returns whether the simulator has done something to a directory that explains a fault. */
 function explainsExit({ volume, machine }: Run, { kind }: NodeFault): boolean {
-  const { isWalDamaged, memoryLoss } = volume.provenance;
+  const { isWalDamaged } = volume.provenance;
   switch (kind) {
     case FaultKind.LogCorrupt:
     case FaultKind.LogMissing:
       return isWalDamaged;
     case FaultKind.LogRolledBack:
-      return memoryLoss?.excuse === UndetectableCase.OldRelease;
+      return false;
     case FaultKind.DirectoryForeign:
       return volume.identity !== undefined;
     default:

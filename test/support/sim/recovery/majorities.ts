@@ -13,7 +13,6 @@ import type { Run } from './machine.ts';
 import { hasTakenPlaceIn } from './prevailing.ts';
 import { Property } from './properties.ts';
 import type { Site } from './site.ts';
-import { isOldRelease } from './undetectable.ts';
 import { SERVING_MS } from './workload.ts';
 
 /** The working majorities, and the conflicts of their members. */
@@ -50,7 +49,7 @@ export class Majorities {
     this.#judged.add(run);
     if (conflict.kind !== ConflictKind.Rival && conflict.kind !== ConflictKind.Superseded) return;
     const { history } = state;
-    if (history.isCopy || history.isForked || isOldRelease(run)) return;
+    if (history.isCopy || history.isForked) return;
     const other = this.#numbered.get(conflict.history);
     const isMinorityLost =
       other !== undefined && hasTakenPlaceIn(other, history) && this.#keepsMajority(run);

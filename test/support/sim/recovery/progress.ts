@@ -6,9 +6,8 @@ import { incarnationRecord } from '../../../../src/node/raft/raft.ts';
 import { must } from '../../../../src/sim/world/violation.ts';
 import type { History } from './histories.ts';
 import type { Run } from './machine.ts';
-import { Property, UndetectableCase } from './properties.ts';
+import { Property } from './properties.ts';
 import type { Site } from './site.ts';
-import { followsOtherHistory } from './undetectable.ts';
 
 /** A majority that owes a write. */
 type Debt = { readonly runs: readonly Run[]; readonly sinceMs: number };
@@ -51,13 +50,7 @@ export class Progress {
       const waitedMs = world.nowMs - Math.max(debt.sinceMs, acknowledgedMs);
       const detail = (): string =>
         `${majority.map(({ machine }) => machine.name).join(', ')} of ${history.name}`;
-      if (waitedMs >= this.#msMax) {
-        const isOwn = (run: Run): boolean => !followsOtherHistory(run, runs);
-        must(this.#findMajority(history, isOwn) === undefined, Property.Progress, detail);
-        world.counters.count(UndetectableCase.OldRelease);
-        debts.delete(history);
-        continue;
-      }
+      must(waitedMs < this.#msMax, Property.Progress, detail);
       isOwed ||= acknowledgedMs <= debt.sinceMs || waitedMs > 1_000;
     }
     this.#debts = debts;
@@ -65,7 +58,7 @@ export class Progress {
   }
 
   /** Returns connected, intact members that are a majority of every active configuration. */
-  #findMajority(history: History, counts = (_: Run): boolean => true): readonly Run[] | undefined {
+  #findMajority(history: History): readonly Run[] | undefined {
     // The members of a forked history stop when they notice the fork.
     if (history.isForked) return undefined;
     const site = this.#site;
@@ -76,7 +69,7 @@ export class Progress {
       member!.raft.configurations.filter(({ index }) => index > newest.index),
     );
     const configurations = [newest, ...pending].map(({ configuration }) => configuration);
-    const intact = members.filter((run) => isIntact(run, configurations) && counts(run));
+    const intact = members.filter((run) => isIntact(run, configurations));
     return intact
       .map(({ machine }) => intact.filter((run) => site.areConnected(machine, run.machine)))
       .find((side) => configurations.every((configuration) => isMajority(side, configuration)));

@@ -33,7 +33,6 @@ export const UndetectableCase = {
   Unwitnessed:
     'undetectable: empty members found a cluster before an unawaited survivor reaches them',
   RolledBack: 'undetectable: a rolled-back directory votes before a better witness reaches it',
-  OldRelease: 'undetectable: a directory is lost before an upgrade from 0.2 is complete',
   TakenOver: 'undetectable: an empty member joins a copy that lists its address',
   Outgrown: 'undetectable: a second cluster has changed its members as often as the first',
   NeverRan: 'undetectable: a member of a second cluster has never run in the first',

@@ -12,11 +12,10 @@ import { PEER_SILENCE_MAX_MS, RECONNECT_MAX_MS } from '../../../../include/rpc.t
 import { majorityOf } from '../../../../src/node/raft/quorum.ts';
 import { incarnationRecord } from '../../../../src/node/raft/raft.ts';
 import { must } from '../../../../src/sim/world/violation.ts';
-import { countMemberSteps, type History, hasData, leadsTo, nameOf } from './histories.ts';
+import { type History, hasData, leadsTo, nameOf } from './histories.ts';
 import type { Run } from './machine.ts';
 import { Property } from './properties.ts';
 import type { Site } from './site.ts';
-import { exchangeEvidence, isOldRelease } from './undetectable.ts';
 import { SERVING_MS } from './workload.ts';
 
 /** The time to drop a dead connection, to dial again and to stop. */
@@ -81,8 +80,7 @@ export class Rivals {
     if (leader.state === undefined || !hasData(other.state)) return false;
     if (!shareAddresses(leader.state.history, other.state.history)) return false;
     if (leadsTo(other.state, leader.state)) return false;
-    if (leadsTo(leader.state, other.state) || isOldRelease(leader) || isOldRelease(other))
-      return false;
+    if (leadsTo(leader.state, other.state)) return false;
     return this.#mustYield(leader, other) && this.#site.areConnected(leader.machine, other.machine);
   }
 
@@ -90,10 +88,6 @@ export class Rivals {
   #mustYield(leader: Run, other: Run): boolean {
     const { history } = leader.state!;
     const { history: own, configuration } = other.state!;
-    // Raft alone reveals a fork among the same members. Any other conflict needs evidence.
-    const hasSameMembers =
-      history === own && countMemberSteps(leader.state!) === countMemberSteps(other.state!);
-    if (!hasSameMembers && !exchangeEvidence(leader, other)) return false;
     if (history === own) return leader.dials(other) || other.dials(leader);
     if (own.descendsFrom(history)) return false;
     if (history.descendsFrom(own)) {
@@ -114,14 +108,14 @@ export class Rivals {
 
   #isSurvivor(leader: Run, other: Run): boolean {
     if (!hasData(other.state) || other.state.history === leader.state!.history) return false;
-    if (!other.state.history.isAt(leader.clusterId) || isOldRelease(other)) return false;
+    if (!other.state.history.isAt(leader.clusterId)) return false;
     return other.lists(leader) && this.#site.areConnected(leader.machine, other.machine);
   }
 }
 
 function leadsEmptyCluster(run: Run): boolean {
   const isEmpty = run.state?.history.newest.revision === 1;
-  return isEmpty && run.member!.raft.role === Role.Leader && !isOldRelease(run);
+  return isEmpty && run.member!.raft.role === Role.Leader;
 }
 
 /** A copy has its own clients. A restore leaves behind the histories that began before it. */

@@ -4,7 +4,7 @@
  * and follow the advice of `kvorum diagnose`. The same seed gives the same run.
  */
 
-import { PROTOCOL_VERSION } from '../../../../include/rpc.ts';
+import { PROTOCOL_VERSION, WIRE_VERSION_MIN } from '../../../../include/rpc.ts';
 import { createRandom } from '../../../../src/base/random.ts';
 import { type RunOptions, SimFailure } from '../../../../src/sim/run.ts';
 import { type Counts, sumOf } from '../../../../src/sim/world/counters.ts';
@@ -16,7 +16,6 @@ import {
   ACCIDENTS,
   chooseVictims,
   FOUNDING_MS,
-  OLD_VERSIONS,
   restore,
   type Stage,
   takeCopies,
@@ -203,7 +202,7 @@ async function buildCluster(stage: Stage): Promise<void> {
   const { site, isAdvised } = stage;
   const founders = site.machines.slice(0, site.pick([1, 1, 1, 2, 3, 3, 3, 3, 3, 5]));
   const cluster = listMachines(founders, site.oneIn(3) ? PLACEMENTS : []);
-  const protocolVersion = !isAdvised && site.oneIn(5) ? site.pick(OLD_VERSIONS) : PROTOCOL_VERSION;
+  const protocolVersion = !isAdvised && site.oneIn(5) ? WIRE_VERSION_MIN : PROTOCOL_VERSION;
   // One founder of several may start late.
   const late = founders.length > 2 && site.oneIn(6) ? site.pick(founders) : undefined;
   for (const [id, machine] of founders.entries()) {

@@ -21,7 +21,7 @@ import {
 import type { Machine, Run } from './machine.ts';
 import { Property, UndetectableCase } from './properties.ts';
 import type { Site } from './site.ts';
-import { Excuses, isOldRelease, isTakenOver } from './undetectable.ts';
+import { Excuses, isTakenOver } from './undetectable.ts';
 import type { Volume } from './volume.ts';
 
 /** A member's leader in one term. */
@@ -93,7 +93,7 @@ export class Tracker {
     const isRenewed = beforeForce.incarnation !== run.volume.directory.incarnation?.incarnation;
     const isAlone = raft.progress.size === 1 && lastIndexOf(raft.log) > 0;
     const isCopy = this.#site.staging.has(run.machine);
-    if (!isAlone || !(isRenewed || isCopy || isOldRelease(run))) return this.#locate(run, store);
+    if (!isAlone || !(isRenewed || isCopy)) return this.#locate(run, store);
     const rival = this.histories.find(({ newest }) => hasData(newest));
     const detail = (): string => `${run.machine.name}, although ${rival?.name} has data`;
     // To a sole founder, a forced start on an empty directory is its first start.
@@ -192,7 +192,7 @@ export class Tracker {
   #checkAllAnswered(leader: Run, isEmpty: boolean): void {
     const { machine, volume, member, clusterId } = leader;
     const awaitsAll = isEmpty ? machine.options.settings.awaitsAllFounders : volume.isAutoRestored;
-    if (awaitsAll !== true || isOldRelease(leader)) return;
+    if (awaitsAll !== true) return;
     const listed = member!.raft.configuration.roster?.members ?? [];
     const { bornId = clusterId } = volume.identity!;
     const survivor = this.#survivors
@@ -216,7 +216,6 @@ export class Tracker {
         clusterId === leader.clusterId && member?.raft.term === term && member.raft.vote === id
       );
     });
-    if (voters.some(isOldRelease)) return site.world.counters.count(UndetectableCase.OldRelease);
     for (const voter of voters) {
       const shown = this.excuses
         .witnessedStates(voter)

@@ -7,7 +7,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { DowngradeRequest } from '../../../../include/kvstore.ts';
 import { type MemberStep, MemberStepKind } from '../../../../include/members.ts';
 import { NO_NODE, Role } from '../../../../include/node.ts';
-import { FrameType, type Reply, supports } from '../../../../include/rpc.ts';
+import { FrameType, type Reply } from '../../../../include/rpc.ts';
 import { fullPlacement, placementOf } from '../../../../src/base/placement.ts';
 import { putRequest, rangeRequest } from '../../../../src/client/requests/key-requests.ts';
 import { rejectIfUnavailable } from '../../../../src/node/admit/checks.ts';
@@ -95,15 +95,14 @@ export function requestDowngrade(run: Run, body: DowngradeRequest): void {
  * Publishes a member's name, zone and priority, as its server does. To a join, a name means a past
  * run.
  */
-function publishMembers(site: Site, leader: Run, { raft, store }: Member): void {
-  const holdsPlacement = supports(store.clusterVersion(), 'placement');
+function publishMembers(site: Site, leader: Run, { raft }: Member): void {
   for (const record of raft.configuration.roster?.members ?? []) {
     const { id, name, port } = record;
     const run = site.runs.find(({ machine }) => machine.port === port);
     if (run === undefined || run.state?.history !== leader.state?.history) continue;
     const flags = run.machine.flags!;
     const listed = flags.kind === 'listed' ? nodeOf(flags.cluster, flags.id) : {};
-    const placement = holdsPlacement ? placementOf({ ...listed, ...flags.placement }) : {};
+    const placement = placementOf({ ...listed, ...flags.placement });
     const isPlaced = isDeepStrictEqual(
       fullPlacement(record),
       fullPlacement({ ...record, ...placement }),
