@@ -122,6 +122,11 @@ export function saveV2(state: V2State): void {
   if (state.v2.time !== NO_V2_TIME) state.map.put(Table.V2, TIME_KEY, encodeTime(state.v2.time));
 }
 
+/** Returns whether a key of the table is that of a file or directory. */
+export function isNodeKey(key: Buffer): boolean {
+  return key[0] === KIND.node;
+}
+
 /** Returns whether the tree has any file or directory. */
 export function hasNodes(map: ByteMap): boolean {
   let exists = false;

@@ -58,8 +58,7 @@ t.test('a store is unchanged by an export to etcd and an import', async (t) => {
   for (let seed = 1; seed <= 20; seed += 1) {
     const source = await openStore(createMemoryLocation());
     applyRandomCommands(source, createRandom(seed), 20 * seed);
-    const hasPreview = seed % 2 === 0;
-    const saved = await savedFor(source, new ManualClock(), hasPreview);
+    const saved = await savedFor(source);
     const store = await adopt(saved);
     t.strictSame(show(store), show(source), `seed ${seed}`);
     t.match(store.applied(), { index: 20 * seed, term: 4, configuration: CONFIGURATION });
