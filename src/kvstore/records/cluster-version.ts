@@ -4,8 +4,7 @@
  * The version itself: no record means PROTOCOL_VERSION_MIN.
  *
  * The downgrade marker exists while the cluster is being downgraded. Only the leader acts on it. It
- * must not affect how entries are applied, because older members do not know the record and
- * snapshots omit it.
+ * must not affect how entries are applied, because snapshots omit it.
  *
  * The marker's key is `version-held`, or `downgrade` for a target without incarnations.
  */

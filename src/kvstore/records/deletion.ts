@@ -3,7 +3,7 @@
  *
  *   count u32, each: revision u64 | compact revision + 1 u64 | lease i64 | session u64
  *   | sequence u64 | keys deleted u32 | flags u8: 1 has an end, 2 returns pairs, 4 has a long key,
- *     8 belongs to a transaction, 16 shares its revision (0.2 ignores these two)
+ *     8 belongs to a transaction, 16 shares its revision
  *   | first key | end | next key, each as length u16 and bytes; lengths are u32 with flag 4
  */
 

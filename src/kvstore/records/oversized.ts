@@ -1,5 +1,5 @@
 /**
- * Tracks the data that members without 'long-keys' cannot accept: keys longer than
+ * Tracks the data that fails a logged downgrade to 0.1 (replay-rules.ts): keys longer than
  * OLD_KEY_BYTES_MAX and pairs larger than REQUEST_BYTES_MAX. Once any has been written, a Meta
  * record holds the three fields of OversizedCounts, in order.
  */

@@ -93,7 +93,7 @@ export type StoreState = {
   copy: CopyState;
   /** Whether the next stamp makes the revision skip ahead (writes/skip-revisions.ts). */
   isSkipPending: boolean;
-  /** Counters of the oversized data that an older release cannot accept. */
+  /** Counters of the oversized data (records/oversized.ts). */
   oversized: OversizedCounts;
   readonly limits: StoreLimits;
   /** The last entry applied. */

@@ -8,7 +8,7 @@
  *            deletions in progress (deletions.ts), each with its share of sub revisions reserved.
  *
  * Invariant: the response and the stored records are exactly those of txn.ts. Members may therefore
- * choose either path independently, and members of older releases agree with both.
+ * choose either path independently.
  *
  * A deletion in progress requires that its range holds no live key, but a transaction may put a key
  * into a range that it deletes. So ranges are split at the keys that the transaction puts, and

@@ -1,4 +1,4 @@
-/** Counts the oversized data that older members cannot accept (records/oversized.ts). */
+/** Counts the oversized data that a logged downgrade to 0.1 checks for (records/oversized.ts). */
 
 import { OLD_KEY_BYTES_MAX, REQUEST_BYTES_MAX } from '../../../include/kvstore.ts';
 import { newestRevision } from '../reads/candidate.ts';

@@ -184,7 +184,7 @@ export class LogTrim {
     return Math.max(index, this.#barrierIndex, this.#givenUpIndex);
   }
 
-  /** During a downgrade, drops the entries that the older release may be unable to read. */
+  /** During a downgrade, drops the entries that the previous release may be unable to read. */
   #trimToBarrier(indexMax: LogIndex): void {
     const { raft, store } = this.#options;
     if (!store.isDowngrading()) this.#barrierIndex = 0;

@@ -142,8 +142,8 @@ function requestVotes(raft: Raft, type: MessageType, context: number): void {
 /**
  * Returns whether the candidate would count this member's vote although it must not. A rejoining
  * member has lost data and may have voted in this term already (include/incarnation.ts). Normally
- * the candidate discards its vote (handleVoteReply). A candidate that claims no incarnation runs an
- * older release without that check, so this member must deny the vote itself.
+ * the candidate discards its vote (handleVoteReply). A candidate that has claimed no incarnation
+ * here may not check any, so this member must deny the vote itself.
  */
 function wouldMiscount(raft: Raft, candidate: NodeId): boolean {
   if (raft.claim?.isRejoining !== true) return false;

@@ -463,8 +463,8 @@ export class IncarnationGuard {
   #announceHistory(): void {
     const { raft, standing, transport } = this.#options;
     this.#history = standing.history;
-    // A logged downgrade to 0.2 has removed the number, and a leader generates another. The
-    // flag keeps members that differ only in that number from refusing each other (areForeign).
+    // A logged downgrade to 0.2 has removed the number, and a leader generates another. The flag
+    // keeps members that differ only in that number from refusing each other (areForeign).
     if (this.#history === NO_INCARNATION) this.#save({ ...this.#own, isUpgraded: true });
     for (const [peer, known] of this.#peers) {
       const own = this.introduce(peer);

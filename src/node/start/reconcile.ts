@@ -63,9 +63,9 @@ function withCommit(recovered: Recovered, { index }: SnapshotMeta): Recovered {
 }
 
 /**
- * The WAL's compaction markers omit the incarnations and placements, which older releases cannot
- * read. Without the incarnations any directory could vote, so they are taken from the store, unless
- * an applied entry of the log replaces the marker's configuration anyway.
+ * The WAL's compaction markers omit the incarnations and placements. Without the incarnations any
+ * directory could vote, so they are taken from the store, unless an applied entry of the log
+ * replaces the marker's configuration anyway.
  */
 function withStoredConfiguration(recovered: Recovered, applied: SnapshotMeta): Recovered {
   const { snapshot, entries } = recovered;

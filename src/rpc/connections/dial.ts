@@ -12,7 +12,6 @@ import {
   FrameType,
   type Hello,
   KvorumError,
-  type Redirect,
 } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
 import type { Clock, Timer } from '../../base/clock.ts';
@@ -93,8 +92,6 @@ export type DialCallbacks = {
   readonly onHello?: ((hello: Hello) => void) | undefined;
   /** The node wants to compare histories before it refuses this peer (mistaken-peer.ts). */
   readonly onIntroduction?: ((introduction: Introduction) => void) | undefined;
-  /** Unused. */
-  readonly onRedirect?: ((redirect: Redirect) => void) | undefined;
 };
 
 /** Starts connecting. Close the returned connection to abort. */
