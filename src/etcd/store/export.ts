@@ -6,7 +6,7 @@
  * limits and deny rules. Keys that any role denies are removed from the permissions of every role.
  *
  * The database states its size at its start, and etcd's quota counts all of it. So the snapshot is
- * converted twice, first only to measure it. For an older node, the size is a generous estimate.
+ * converted twice, first only to measure it.
  */
 
 import { createHash, type Hash } from 'node:crypto';
@@ -17,7 +17,6 @@ import {
   PermissionType,
   type Role,
   Table,
-  type TableSize,
 } from '../../../include/kvstore.ts';
 import { MemberGoal, type MemberRecord, type NodeId } from '../../../include/node.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
@@ -32,8 +31,9 @@ import { SnapshotPairs } from '../../kvstore/snapshots/pairs.ts';
 import { addAuthPair, createAuthTable } from '../../kvstore/state/auth-table.ts';
 import { decodeLease } from '../../kvstore/state/lease-table.ts';
 import { decodeState, isStateKey } from '../../kvstore/state/store-state.ts';
+import { isNodeKey } from '../../kvstore/state/v2-table.ts';
 import { sweptRevision } from '../../kvstore/writes/compaction.ts';
-import { BoltWriter, createTrialWriter, pagesFor } from '../bbolt/writer.ts';
+import { BoltWriter, createTrialWriter } from '../bbolt/writer.ts';
 import { Bucket } from '../database/database.ts';
 import {
   encodeAlarm,
@@ -45,17 +45,6 @@ import {
   putRevision,
   putRevisionBump,
 } from '../database/encode.ts';
-
-/** Maximum number of bytes by which a revision or lease grows in etcd's encoding. */
-const PAIR_GROWTH_BYTES = 18;
-
-/** Growth of users and roles: names are stored twice, and deny rules split ranges. */
-const AUTH_GROWTH = 3;
-const AUTH_PAIR_GROWTH_BYTES = 600;
-const DENIED_BYTES_MAX = 4 * 1024 * 1024;
-
-/** Allowance for everything else: members, alarms and meta. */
-const REST = { pairCount: 500, dataBytes: 128 * 1024 };
 
 const EVERYTHING = { key: Buffer.alloc(1), rangeEnd: Buffer.alloc(1) };
 
@@ -88,6 +77,13 @@ export async function saveDatabase<T>(
   }
 }
 
+/** A kind of users' data that etcd has no place for. */
+export type Omission =
+  | 'v2 keys'
+  | 'deny rules'
+  | 'roles that filter ranges'
+  | 'quotas or rate limits';
+
 /** Returns the member ID by which etcd clients know a node. */
 export type MemberIdOf = (clusterId: bigint, nodeId: NodeId) => bigint;
 
@@ -113,7 +109,12 @@ class DatabaseFormat implements SnapshotFormat {
 
   /** True if the snapshot has quotas or rate limits, which the database lacks. */
   get dropsQuotas(): boolean {
-    return this.#conversion?.dropsQuotas === true;
+    return this.omissions.has('quotas or rate limits');
+  }
+
+  /** The snapshot's data that the database lacks. It is complete after `end`. */
+  get omissions(): ReadonlySet<Omission> {
+    return this.#conversion?.omissions ?? new Set();
   }
 
   /** @throws KvorumError as `chunk` does */
@@ -122,9 +123,10 @@ class DatabaseFormat implements SnapshotFormat {
     this.#conversion.write(bytes);
   }
 
-  /** @throws KvorumError SnapshotFailed if the node's release is too old */
-  begin(clusterId: bigint, sizes: readonly TableSize[]): Buffer[] {
-    const pageCount = this.#conversion?.finish().pagesNeeded() ?? pagesFor(dataSizeOf(sizes));
+  /** @throws KvorumError if the preview is incomplete */
+  begin(clusterId: bigint): Buffer[] {
+    if (this.#conversion === undefined) throw new KvorumError(ErrorCode.FrameMalformed, NO_STATE);
+    const pageCount = this.#conversion.finish().pagesNeeded();
     const writer = new BoltWriter(pageCount, (piece) => this.#pieces.push(piece));
     this.#conversion = new Conversion(writer, clusterId, this.#memberIdOf);
     this.databaseBytes = writer.sizeBytes;
@@ -161,7 +163,7 @@ class DatabaseFormat implements SnapshotFormat {
 /** Converts the chunks of one snapshot into etcd's buckets. */
 class Conversion {
   isDeleting = false;
-  dropsQuotas = false;
+  readonly omissions: Set<Omission> = new Set();
   readonly #writer: BoltWriter;
   readonly #clusterId: bigint;
   readonly #memberIdOf: MemberIdOf;
@@ -210,7 +212,9 @@ class Conversion {
     } else if (table === Table.Auth) addAuthPair(this.#auth, key, value);
     else if (table === Table.Meta && isStateKey(key)) this.#handleState(value);
     else if (table === Table.Meta && isAlarmsKey(key)) this.#alarms = decodeAlarms(value) ?? [];
-    else if (table === Table.Meta && key.equals(QUOTAS_KEY)) this.dropsQuotas = true;
+    else if (table === Table.Meta && key.equals(QUOTAS_KEY))
+      this.omissions.add('quotas or rate limits');
+    else if (table === Table.V2 && isNodeKey(key)) this.omissions.add('v2 keys');
   }
 
   /** etcd takes its revision from the last record. One that was skipped to has none yet. */
@@ -249,7 +253,9 @@ class Conversion {
     const denials = [...roles.values()].filter(({ permissions }) =>
       permissions.some(({ isDenial }) => isDenial),
     );
+    if (denials.length > 0) this.omissions.add('deny rules');
     for (const [name, role] of sorted(roles)) {
+      if (role.filtersRanges) this.omissions.add('roles that filter ranges');
       const permissions = denials.length === 0 ? role.permissions : permittedBy(role, denials);
       this.#writerFor(Bucket.AuthRoles).put(Buffer.from(name), encodeRole(name, permissions));
     }
@@ -300,30 +306,6 @@ class Conversion {
 }
 
 const NO_STATE = 'kvorum: the snapshot is corrupt: it contains no state record';
-
-/** Returns an upper bound on the amount of data to write. */
-function dataSizeOf(sizes: readonly TableSize[]) {
-  const [revisions, leases, auth] = [Table.Revisions, Table.Leases, Table.Auth].map(
-    (table) => sizes[table],
-  );
-  if (revisions === undefined || leases === undefined || auth === undefined) {
-    const reason =
-      'kvorum: the node runs an older release that cannot export etcd snapshots; upgrade it';
-    throw new KvorumError(ErrorCode.SnapshotFailed, reason);
-  }
-  const pairCount = revisions.pairCount + leases.pairCount;
-  const authBytes = AUTH_GROWTH * auth.sizeBytes + AUTH_PAIR_GROWTH_BYTES * auth.pairCount;
-  const deniedBytes = Math.min(DENIED_BYTES_MAX, auth.pairCount * auth.sizeBytes);
-  return {
-    bucketCount: Object.keys(Bucket).length,
-    pairCount: REST.pairCount + pairCount + auth.pairCount,
-    dataBytes:
-      revisions.sizeBytes +
-      leases.sizeBytes +
-      PAIR_GROWTH_BYTES * pairCount +
-      (authBytes + deniedBytes + REST.dataBytes),
-  };
-}
 
 /** Returns a role's permissions without the keys that any role denies. */
 function permittedBy(role: Role, denials: readonly Role[]): Permission[] {

@@ -3,7 +3,7 @@
 import type { ByteSource } from '../../../include/etcd-files.ts';
 import type { Store } from '../../../include/kvstore.ts';
 import type { Clock } from '../../../src/base/clock.ts';
-import { BoltWriter, type DataSize, pagesFor } from '../../../src/etcd/bbolt/writer.ts';
+import { BoltWriter, createTrialWriter } from '../../../src/etcd/bbolt/writer.ts';
 import { saveDatabase } from '../../../src/etcd/store/export.ts';
 import { memberIdOf } from '../../../src/gateway/calls/member-id.ts';
 import { ManualClock } from '../rpc/manual-clock.ts';
@@ -22,37 +22,29 @@ export function sourceOf(bytes: Buffer): ByteSource {
 
 /** Builds a database, with `morePages` extra free pages. */
 export function databaseOf(buckets: Buckets, morePages = 0): Buffer {
-  const amount: DataSize = Object.values(buckets).reduce(
-    ({ bucketCount, pairCount, dataBytes }, pairs) => ({
-      bucketCount: bucketCount + 1,
-      pairCount: pairCount + pairs.length,
-      dataBytes: pairs.reduce((sum, [key, value]) => sum + key.length + value.length, dataBytes),
-    }),
-    { bucketCount: 0, pairCount: 0, dataBytes: 0 },
-  );
+  const fill = (writer: BoltWriter): BoltWriter => {
+    for (const [name, pairs] of Object.entries(buckets)) {
+      for (const [key, value] of pairs) writer.put(key, value);
+      writer.endBucket(name);
+    }
+    return writer;
+  };
+  const pageCount = fill(createTrialWriter()).pagesNeeded() + morePages;
   const pieces: Buffer[] = [];
-  const writer = new BoltWriter(pagesFor(amount) + morePages, (piece) => pieces.push(piece));
-  for (const [name, pairs] of Object.entries(buckets)) {
-    for (const [key, value] of pairs) writer.put(key, value);
-    writer.endBucket(name);
-  }
+  const writer = fill(new BoltWriter(pageCount, (piece) => pieces.push(piece)));
   return Buffer.concat([...pieces, ...writer.end()]);
 }
 
 /** Exports a store as an etcd snapshot: the database followed by its checksum. */
-export async function savedFor(
-  store: Store,
-  clock: Clock = new ManualClock(),
-  hasPreview = true,
-): Promise<Buffer> {
+export async function savedFor(store: Store, clock: Clock = new ManualClock()): Promise<Buffer> {
   const pieces: Buffer[] = [];
   await saveDatabase(clock, memberIdOf, async (format) => {
-    const reader = await store.exportSnapshot(undefined, hasPreview);
+    const reader = await store.exportSnapshot(undefined, true);
     try {
-      for (let chunk = reader.next(); hasPreview && chunk !== undefined; chunk = reader.next())
+      for (let chunk = reader.next(); chunk !== undefined; chunk = reader.next())
         format.preview(9n, chunk);
       reader.rewind();
-      pieces.push(...format.begin(9n, reader.sizes));
+      pieces.push(...format.begin(9n));
       for (let chunk = reader.next(); chunk !== undefined; chunk = reader.next()) {
         const cut = chunk.length >>> 1;
         for (const part of [chunk.subarray(0, cut), chunk.subarray(cut)]) {
