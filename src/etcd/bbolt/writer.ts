@@ -1,16 +1,15 @@
 /**
- * Writes a bbolt database sequentially from sorted pairs. It keeps only the first key of each
- * page in memory, which is about a thousandth of the database.
+ * Writes a bbolt database sequentially from sorted pairs. It keeps one unfinished page per level of
+ * the tree in memory.
  *
  *   meta | meta | the pages of each bucket in turn | free pages | freelist | root
  *
- * The meta pages refer to the last pages, so the page count is fixed in advance: by a trial run
- * (`pagesNeeded`), or at an upper bound (`pagesFor`). Unused pages go on the freelist. bbolt reuses
- * them for later writes, but etcd's quota counts them.
+ * The meta pages refer to the last pages, so a trial run fixes the page count in advance
+ * (`pagesNeeded`). Unused pages go on the freelist.
  *
- * A page is closed once it holds PAGE_FILL_BYTES, and takes as many overflow pages as it needs. So
- * all but its last overflow page are full, whatever the size of the pairs. bbolt splits such a page
- * when it modifies it.
+ * When bbolt changes a node of more than one page and more than four elements, it splits the node
+ * into half-full pages. etcd's first compaction would double a file of such nodes, so none is
+ * written.
  */
 
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
@@ -32,17 +31,20 @@ export const WRITTEN_TRANSACTION = 1;
 /** The page size of almost all machines. */
 const PAGE_BYTES = 4_096;
 
-/** A page is closed once it holds this many bytes. */
-const PAGE_FILL_BYTES = 64 * 1024;
+/** bbolt splits no node of up to this many elements, whatever its size. */
+const UNSPLIT_COUNT_MAX = 4;
 
-/** Number of elements that fit in PAGE_FILL_BYTES, plus one. */
-const ELEMENTS_MAX = PAGE_FILL_BYTES / ELEMENT_BYTES + 1;
+/** bbolt's own splits leave at least this many elements in a node. */
+const COUNT_MIN = 2;
+
+/** The most elements in a leaf. */
+const ELEMENTS_MAX = PAGE_BYTES / ELEMENT_BYTES;
+
+/** Pages are passed on in pieces of this size, unless a node is larger. */
+const PIECE_BYTES = 64 * 1024;
 
 /** ID of the first bucket page. */
 const FIRST_PAGE = 2;
-
-/** Pages in every database besides those of its pairs: two meta pages, freelist and root. */
-const FIXED_PAGES = 4;
 
 /** More pages than any database has. */
 const TRIAL_PAGES = 2 ** 40;
@@ -56,28 +58,11 @@ const ZEROS = Buffer.alloc(256 * PAGE_BYTES);
  */
 type Child = { readonly key: string; readonly id: number };
 
+/** The children of an unfinished branch, and the bytes that its page needs for them. */
+type Level = { children: Child[]; sizeBytes: number };
+
 /** Receives a piece of the file and takes ownership of it. */
 type PieceSink = (piece: Buffer) => void;
-
-/** The amount of data to write. */
-export type DataSize = {
-  readonly bucketCount: number;
-  readonly pairCount: number;
-  /** Total size of all keys and values. */
-  readonly dataBytes: number;
-};
-
-/**
- * Returns an upper bound on the number of pages needed. Each closed page wastes less than
- * PAGE_BYTES and needs a key and an element in a branch, so one extra page is allowed for each of
- * the two. Each bucket also gets one last leaf and one last branch.
- */
-export function pagesFor({ bucketCount, pairCount, dataBytes }: DataSize): number {
-  const leafBytes = dataBytes + pairCount * ELEMENT_BYTES;
-  const closedPages = Math.ceil(leafBytes / PAGE_FILL_BYTES) + bucketCount;
-  const pages = Math.ceil(leafBytes / PAGE_BYTES) + 2 * closedPages + 2 * bucketCount;
-  return FIXED_PAGES + pages + freelistPagesFor(pages);
-}
 
 /** Returns the number of pages that a freelist with `pageCount` entries needs. */
 function freelistPagesFor(pageCount: number): number {
@@ -99,12 +84,16 @@ export class BoltWriter {
   /** Each bucket's value by name, in the order written. */
   readonly #buckets = new Map<string, Buffer>();
   /** The concatenated keys and values of the current page. */
-  bytes: Buffer = Buffer.allocUnsafe(2 * PAGE_FILL_BYTES);
+  bytes: Buffer = Buffer.allocUnsafe(PIECE_BYTES);
   #used = 0;
   #count = 0;
   readonly #keyBytes = new Uint32Array(ELEMENTS_MAX);
   readonly #valueBytes = new Uint32Array(ELEMENTS_MAX);
-  #leaves: Child[] = [];
+  /** The levels above the leaves, lowest first. */
+  readonly #levels: Level[] = [];
+  /** The pages that have yet to be passed on are the first `#pieceBytes` of this. */
+  #piece: Buffer = Buffer.allocUnsafe(PIECE_BYTES);
+  #pieceBytes = 0;
 
   /** @param pageCount at least `pagesNeeded` for the data to be written */
   constructor(pageCount: number, sink: PieceSink) {
@@ -131,7 +120,7 @@ export class BoltWriter {
    * @returns the offset in `bytes` for the key, which the value directly follows
    */
   reserve(keyBytes: number, valueBytes: number): number {
-    if (this.#used + this.#count * ELEMENT_BYTES >= PAGE_FILL_BYTES) this.#closeLeaf();
+    if (!this.#hasSpaceFor(keyBytes + valueBytes)) this.#closeLeaf();
     const offset = this.#used;
     this.#used += keyBytes + valueBytes;
     if (this.#used > this.bytes.length) {
@@ -148,10 +137,12 @@ export class BoltWriter {
   /** Ends a bucket, which contains the pairs put since the previous bucket ended. */
   endBucket(name: string): void {
     if (this.#count > 0) this.#closeLeaf();
-    let level = this.#leaves;
-    while (level.length > 1) level = this.#writeBranches(level);
-    this.#leaves = [];
-    const root = level[0]?.id ?? 0;
+    let root = 0;
+    for (const [height, { children }] of this.#levels.entries()) {
+      if (children.length === 1) root = children[0]!.id;
+      else this.#closeBranch(height, children);
+    }
+    this.#levels.length = 0;
     // An empty bucket stores its page inline in its value.
     const value = Buffer.alloc(BUCKET_HEADER_BYTES + (root === 0 ? PAGE_HEADER_BYTES : 0));
     writeU64(value, 0, root);
@@ -171,6 +162,7 @@ export class BoltWriter {
 
   /** Yields the rest of the file: free pages, freelist and root. */
   *end(): Generator<Buffer, void> {
+    if (this.#pieceBytes > 0) yield this.#piece.subarray(0, this.#pieceBytes);
     const free = { from: this.#nextPage, count: this.#freelistPage - this.#nextPage };
     for (let rest = free.count * PAGE_BYTES; rest > 0; rest -= ZEROS.length) {
       yield ZEROS.subarray(0, Math.min(rest, ZEROS.length));
@@ -196,27 +188,38 @@ export class BoltWriter {
   #root(): Buffer {
     const names = [...this.#buckets.keys()].sort();
     for (const name of names) this.put(Buffer.from(name, 'latin1'), this.#buckets.get(name)!);
-    const bytes = this.#leafPage(this.#pageCount - 1);
+    const bytes = Buffer.alloc(PAGE_BYTES);
+    writePageHeader(bytes, { id: this.#pageCount - 1, kind: PageKind.Leaf, count: this.#count }, 0);
+    this.#moveLeaf(bytes);
     for (let slot = 0; slot < names.length; slot += 1) {
       bytes.writeUInt32LE(BUCKET_FLAG, PAGE_HEADER_BYTES + slot * ELEMENT_BYTES);
     }
     return bytes;
   }
 
-  #closeLeaf(): void {
-    const key = this.bytes.toString('latin1', 0, this.#keyBytes[0]!);
-    const page = this.#leafPage(this.#nextPage);
-    this.#leaves.push({ key, id: this.#nextPage });
-    this.#emit(page);
+  #leafBytes(): number {
+    return PAGE_HEADER_BYTES + this.#count * ELEMENT_BYTES + this.#used;
   }
 
-  /** Builds a leaf page from the buffered pairs. */
-  #leafPage(id: number): Buffer {
-    const count = this.#count;
-    const dataOffset = PAGE_HEADER_BYTES + count * ELEMENT_BYTES;
-    const page = createPage(id, PageKind.Leaf, count, dataOffset + this.#used);
+  /** Returns whether the current leaf takes another pair. */
+  #hasSpaceFor(pairBytes: number): boolean {
+    if (this.#count < COUNT_MIN) return true;
+    const sizeBytes = this.#leafBytes();
+    const pages = this.#count < UNSPLIT_COUNT_MAX ? Math.ceil(sizeBytes / PAGE_BYTES) : 1;
+    return sizeBytes + ELEMENT_BYTES + pairBytes < pages * PAGE_BYTES;
+  }
+
+  #closeLeaf(): void {
+    const child = { key: this.bytes.toString('latin1', 0, this.#keyBytes[0]!), id: this.#nextPage };
+    this.#moveLeaf(this.#addNode(PageKind.Leaf, this.#count, this.#leafBytes()));
+    this.#addChild(0, child);
+  }
+
+  /** Moves the buffered pairs into a leaf. */
+  #moveLeaf(page: Buffer): void {
+    const dataOffset = PAGE_HEADER_BYTES + this.#count * ELEMENT_BYTES;
     let offset = dataOffset;
-    for (let slot = 0; slot < count; slot += 1) {
+    for (let slot = 0; slot < this.#count; slot += 1) {
       const element = PAGE_HEADER_BYTES + slot * ELEMENT_BYTES;
       page.writeUInt32LE(0, element);
       page.writeUInt32LE(offset - element, element + 4);
@@ -227,57 +230,55 @@ export class BoltWriter {
     this.bytes.copy(page, dataOffset, 0, this.#used);
     this.#used = 0;
     this.#count = 0;
-    return page;
   }
 
-  /** Writes one level of branch pages above `children`, and returns those pages. */
-  #writeBranches(children: readonly Child[]): Child[] {
-    const branches: Child[] = [];
-    let from = 0;
-    let usedBytes = 0;
-    for (const [slot, { key }] of children.entries()) {
-      usedBytes += ELEMENT_BYTES + key.length;
-      const isLast = slot === children.length - 1;
-      // Avoid a last branch with a single child, which would be a useless level.
-      if (!isLast && (usedBytes < PAGE_FILL_BYTES || slot === children.length - 2)) continue;
-      const held = children.slice(from, slot + 1);
-      branches.push({ key: held[0]!.key, id: this.#nextPage });
-      this.#emit(branchPage(this.#nextPage, held, usedBytes));
-      from = slot + 1;
-      usedBytes = 0;
+  /** A full branch leaves two children to the next, because bbolt needs two in every branch. */
+  #addChild(height: number, child: Child): void {
+    this.#levels[height] ??= { children: [], sizeBytes: PAGE_HEADER_BYTES };
+    const level = this.#levels[height];
+    level.children.push(child);
+    level.sizeBytes += ELEMENT_BYTES + child.key.length;
+    if (level.sizeBytes < PAGE_BYTES || level.children.length < 2 * COUNT_MIN) return;
+    this.#closeBranch(height, level.children.splice(0, level.children.length - COUNT_MIN));
+    level.sizeBytes = branchBytes(level.children);
+  }
+
+  #closeBranch(height: number, children: readonly Child[]): void {
+    const branch = { key: children[0]!.key, id: this.#nextPage };
+    const page = this.#addNode(PageKind.Branch, children.length, branchBytes(children));
+    let offset = PAGE_HEADER_BYTES + children.length * ELEMENT_BYTES;
+    for (const [slot, child] of children.entries()) {
+      const element = PAGE_HEADER_BYTES + slot * ELEMENT_BYTES;
+      page.writeUInt32LE(offset - element, element);
+      page.writeUInt32LE(child.key.length, element + 4);
+      writeU64(page, element + 8, child.id);
+      page.write(child.key, offset, 'latin1');
+      offset += child.key.length;
     }
-    return branches;
+    this.#addChild(height + 1, branch);
   }
 
-  #emit(page: Buffer): void {
-    this.#nextPage += page.length / PAGE_BYTES;
+  /** Appends the pages of a node. The caller fills in `usedBytes` before it adds another. */
+  #addNode(kind: number, count: number, usedBytes: number): Buffer {
+    const [id, pages] = [this.#nextPage, Math.ceil(usedBytes / PAGE_BYTES)];
+    this.#nextPage += pages;
     if (this.#nextPage > this.#freelistPage) {
       const reason = `kvorum: the snapshot exceeds its announced size of ${this.sizeBytes} bytes`;
       throw new KvorumError(ErrorCode.SnapshotFailed, reason);
     }
-    this.#sink(page);
+    const sizeBytes = pages * PAGE_BYTES;
+    if (this.#pieceBytes + sizeBytes > this.#piece.length) {
+      if (this.#pieceBytes > 0) this.#sink(this.#piece.subarray(0, this.#pieceBytes));
+      this.#piece = Buffer.allocUnsafe(Math.max(PIECE_BYTES, sizeBytes));
+      this.#pieceBytes = 0;
+    }
+    const page = this.#piece.subarray(this.#pieceBytes, this.#pieceBytes + sizeBytes);
+    this.#pieceBytes += sizeBytes;
+    writePageHeader(page, { id, kind, count }, pages - 1);
+    return page.fill(0, usedBytes);
   }
 }
 
-function branchPage(id: number, children: readonly Child[], usedBytes: number): Buffer {
-  const page = createPage(id, PageKind.Branch, children.length, PAGE_HEADER_BYTES + usedBytes);
-  let offset = PAGE_HEADER_BYTES + children.length * ELEMENT_BYTES;
-  for (const [slot, child] of children.entries()) {
-    const element = PAGE_HEADER_BYTES + slot * ELEMENT_BYTES;
-    page.writeUInt32LE(offset - element, element);
-    page.writeUInt32LE(child.key.length, element + 4);
-    writeU64(page, element + 8, child.id);
-    page.write(child.key, offset, 'latin1');
-    offset += child.key.length;
-  }
-  return page;
-}
-
-/** Allocates a page with enough overflow pages for `usedBytes`, and zeroes the rest. */
-function createPage(id: number, kind: number, count: number, usedBytes: number): Buffer {
-  const pages = Math.ceil(usedBytes / PAGE_BYTES);
-  const page = Buffer.allocUnsafe(pages * PAGE_BYTES);
-  writePageHeader(page, { id, kind, count }, pages - 1);
-  page.fill(0, usedBytes);
-  return page;
+function branchBytes(children: readonly Child[]): number {
+  return children.reduce((sum, { key }) => sum + ELEMENT_BYTES + key.length, PAGE_HEADER_BYTES);
 }

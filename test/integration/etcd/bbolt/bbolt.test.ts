@@ -4,6 +4,7 @@ import { setFlagsFromString } from 'node:v8';
 import t from 'tap';
 import { ErrorCode, KvorumError } from '../../../../include/rpc.ts';
 import { collectGarbage } from '../../../../src/base/collect-garbage.ts';
+import { keyAfter } from '../../../../src/base/key-prefix.ts';
 import {
   encodeMeta,
   PageKind,
@@ -63,8 +64,39 @@ for (const [name, buckets] of CONTENTS) {
 
 t.test('a branch has the exact bytes of its keys', async (t) => {
   const keys = [0x7f, 0x80, 0xff].map((byte) => Buffer.of(byte, 0xc3, 0, 0xfe, 1, 2, 3, 4));
-  const bytes = databaseOf({ a: keys.map((key) => [key, Buffer.alloc(70_000)]) }, 0);
+  const bytes = databaseOf(
+    { a: keys.flatMap((key) => [key, keyAfter(key)]).map((key) => [key, Buffer.alloc(70_000)]) },
+    0,
+  );
   t.ok(bytes.includes(Buffer.concat(keys)));
+});
+
+t.test('no node is one that bbolt would split when it changes it', async (t) => {
+  for (const valueBytes of [0, 100, 1_000, 1_400, 2_100, 5_000]) {
+    const bytes = databaseOf({ a: pairs(3_000, valueBytes) });
+    const wrong: number[] = [];
+    const kindOf = (id: number): number => bytes.readUInt16LE(id * PAGE + 8);
+    for (let id = 2; kindOf(id) === PageKind.Leaf || kindOf(id) === PageKind.Branch; ) {
+      const [count, overflow] = [
+        bytes.readUInt16LE(id * PAGE + 10),
+        bytes.readUInt32LE(id * PAGE + 12),
+      ];
+      const isLoneChild = kindOf(id) === PageKind.Branch && count < 2;
+      if ((overflow > 0 && count > 4) || isLoneChild) wrong.push(id);
+      id += 1 + overflow;
+    }
+    t.strictSame(wrong, [], `values of ${valueBytes} bytes`);
+  }
+});
+
+t.test('a bucket round-trips wherever its last branch ends', async (t) => {
+  const long = pairs(60, 3_000).map(
+    ([key, value]) => [Buffer.concat([key, Buffer.alloc(900)]), value] as const,
+  );
+  for (let count = 1; count <= long.length; count += 1) {
+    const a = long.slice(0, count);
+    t.ok(isSame(read(databaseOf({ a })).a!, a), `${count} pairs`);
+  }
 });
 
 t.test('the writer does not retain the small buffers that others allocate meanwhile', async (t) => {
