@@ -28,6 +28,12 @@ const cases: readonly (readonly [ClusterView, string, string])[] = [
     'warning',
     'infra\\xe2\\x80\\xae1 is unreachable. No member can fail without an outage.',
   ],
+  [
+    cluster({ readOnly: 'fence' }, AWAY),
+    'warning',
+    'The cluster is fenced: it rejects writes until you run “kvorum fence disable”. ' +
+      'node-1 is unreachable. No member can fail without an outage.',
+  ],
   [cluster({ role: 'candidate' }), 'bad', 'No leader: an election is in progress.'],
   [
     cluster({}, { alarms: ['CORRUPT'] }, AWAY),

@@ -85,3 +85,19 @@ t.test('a new leader issues no timestamp until it has applied earlier terms', as
   world.term = 2;
   t.ok(member.clock.isLeading);
 });
+
+t.test('the clock stands behind a fence, on the leader and on its successor', async (t) => {
+  const world = { nowMs: 0, time: { clockMs: 10_000, wallMs: 10_000 }, term: 1, isFenced: false };
+  const [leader, follower] = [new Stage(world, 0, 0), new Stage(world, 500, 0)];
+  leader.clock.follow();
+  leader.lead(world, 1);
+  leader.clock.now();
+  for (const isFenced of [true, false]) {
+    world.isFenced = isFenced;
+    world.nowMs += 60_000;
+    for (const { clock } of [leader, follower]) t.equal(clock.now().clockMs, 10_000);
+  }
+  world.nowMs += 70;
+  follower.lead(world, 2);
+  t.equal(follower.clock.now().clockMs, 10_070);
+});
