@@ -8,16 +8,24 @@ import { hasCode } from '../base/errors.ts';
 import { FIRST_KEY, keyAfter } from '../base/key-prefix.ts';
 import { UnavailableError } from '../base/retry.ts';
 import { atClientUrls, surveyNodes } from '../client/operations/survey.ts';
-import { saveDatabase } from '../etcd/store/export.ts';
+import { type Omission, saveDatabase } from '../etcd/store/export.ts';
 import { memberIdOf } from '../gateway/calls/member-id.ts';
 import type { Side, Write } from './side.ts';
 
 /** Concurrent writes share one WAL fsync. Going beyond this many gains little. */
 const WRITES_IN_FLIGHT_MAX = 64;
 
+/** A kvorum cluster as a side of a migration. */
+export type KvorumSide = Side & {
+  /** The kinds of data that its snapshots so far had to leave out. */
+  readonly omissions: ReadonlySet<Omission>;
+};
+
 /** Creates the migration side for a kvorum client. The caller still owns the client. */
-export function createKvorumSide(client: Client): Side {
+export function createKvorumSide(client: Client): KvorumSide {
+  const omissions = new Set<Omission>();
   return {
+    omissions,
     revision: async () => (await client.range(FIRST_KEY, { countOnly: true })).revision,
     changes: (startRevision, signal) => follow(client, startRevision, signal),
     write: async (writes, guards = []) => {
@@ -35,7 +43,7 @@ export function createKvorumSide(client: Client): Side {
         () => false,
         (error: unknown) => hasCode(error, ErrorCode.Compacted) || Promise.reject(error),
       ),
-    snapshot: (onChunk) => download(client, onChunk),
+    snapshot: (onChunk) => download(client, onChunk, omissions),
     leases: async () => {
       const { ids, isPartial } = await client.leases();
       if (isPartial) throw new KvorumError(ErrorCode.PermissionDenied);
@@ -49,15 +57,25 @@ export function createKvorumSide(client: Client): Side {
   };
 }
 
-/** Downloads from the member that has just served a linearizable read, and so lacks no write. */
-async function download(client: Client, onChunk: (chunk: Buffer) => void): Promise<void> {
+/** Finds the member that has just served a linearizable read, and so lacks no write. */
+export async function currentEndpoint(client: Client): Promise<string> {
   const { nodeId } = await client.range(FIRST_KEY, { countOnly: true });
   const nodes = await atClientUrls(client, await surveyNodes(client));
   const node = nodes.find(({ status }) => status?.nodeId === nodeId);
   if (node === undefined) throw new UnavailableError(`node ${nodeId} does not respond`);
-  await saveDatabase(createSystemClock(), memberIdOf, (format) =>
-    client.snapshot(async (chunk) => onChunk(chunk), { endpoint: node.endpoint, format }),
-  );
+  return node.endpoint;
+}
+
+async function download(
+  client: Client,
+  onChunk: (chunk: Buffer) => void,
+  omissions: Set<Omission>,
+): Promise<void> {
+  const endpoint = await currentEndpoint(client);
+  await saveDatabase(createSystemClock(), memberIdOf, async (format) => {
+    await client.snapshot(async (chunk) => onChunk(chunk), { endpoint, format });
+    for (const omission of format.omissions) omissions.add(omission);
+  });
 }
 
 async function* follow(

@@ -225,7 +225,7 @@ export class Migration {
         const what = 'the source has compacted its history before revision';
         throw cannotFollow(`${what} ${source.compactRevision}`);
       }
-      const scope = { coversLeases, isCopy };
+      const scope = { coversLeases, isExact: isCopy };
       const { keyCount, vanished } = await compareImages(this.#task, source, destination, scope);
       this.#writer.revision = destination.revision;
       this.#isCompared = true;

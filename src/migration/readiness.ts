@@ -83,8 +83,8 @@ export async function refuseUnwritable(task: Task, client: Client): Promise<void
   throw new MigrationError(`${what}: resolve that, and ${disarm}`);
 }
 
-/** Warns of what etcd offers its clients and kvorum does not. Perhaps no client needs it. */
-export async function warnOfMissingServices(
+/** Throws if kvorum lacks something that etcd offers its clients. Warns of what it cannot tell. */
+export async function refuseMissingServices(
   task: Task,
   kvorum: KvorumAccess,
   channel: EtcdChannel,
@@ -105,8 +105,10 @@ export async function warnOfMissingServices(
     const isServed = service.isServed(etcd.origin, channel.options.files ?? {}).catch(() => false);
     if (await isServed) offered.push(service);
   }
+  const missing = new Map<Service, string>();
   const compareWith = async (url: string): Promise<void> => {
-    for (const { name, remedy, isServed } of offered) {
+    for (const service of offered) {
+      const { name, isServed } = service;
       const isMissing = await isServed(url, kvorum.files).then(
         (isFound) => !isFound,
         (error: unknown) => {
@@ -114,10 +116,14 @@ export async function warnOfMissingServices(
           task.warnOnce(`cannot check that kvorum at ${url} serves ${name}, as etcd does: ${why}`);
         },
       );
-      if (isMissing) task.warnOnce(`etcd serves ${name}, and kvorum at ${url} does not: ${remedy}`);
+      if (isMissing) missing.set(service, url);
     }
   };
   await Promise.all(urls.map(compareWith));
+  const findings = [...missing].map(
+    ([{ name, remedy }, url]) => `etcd serves ${name}, and kvorum at ${url} does not: ${remedy}`,
+  );
+  if (findings.length > 0) throw new MigrationError(findings.join('; '));
 }
 
 /** Sends a token, because a client certificate would otherwise count as a login. */

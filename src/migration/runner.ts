@@ -1,17 +1,20 @@
-/** The procedures of a migration: following a source, cutting over, and giving that up. */
+/** The procedures of a migration: following a source, cutting over or not, and going back. */
 
 import { setTimeout as wait } from 'node:timers/promises';
+import type { Client } from '../../include/client.ts';
 import { CopyAction, CopyPhase } from '../../include/kvstore.ts';
-import type { CopyReply } from '../../include/rpc.ts';
+import type { CopyReply, StatusReply } from '../../include/rpc.ts';
 import { messageOf } from '../base/errors.ts';
 import { CopyWriter, claimCopy } from './copy.ts';
 import { MigrationError } from './errors.ts';
 import type { EtcdChannel } from './etcd-channel.ts';
 import { createEtcdSide } from './etcd-side.ts';
 import { Fence, readAuthVersion, refuseSelf, refuseV2Keys } from './fence.ts';
-import { createKvorumSide } from './kvorum-side.ts';
+import { createKvorumSide, currentEndpoint } from './kvorum-side.ts';
+import { LeaseMirror } from './leases.ts';
 import { Migration } from './migration.ts';
-import { type KvorumAccess, refuseUnwritable, warnOfMissingServices } from './readiness.ts';
+import { type KvorumAccess, refuseMissingServices, refuseUnwritable } from './readiness.ts';
+import { RevisionWriter } from './revision-writer.ts';
 import type { Side } from './side.ts';
 import type { Task } from './task.ts';
 import { type Agreement, verify } from './verify.ts';
@@ -44,15 +47,75 @@ export type Clusters = {
 /** The result of a procedure, and the error that follows it. */
 export type Outcome = { readonly text: string; readonly problem?: string };
 
-/** Compares the clusters without replicating. */
+/** Compares etcd with the kvorum that it is moving to, without replicating. */
 export async function compareOnly(task: Task, clusters: Clusters): Promise<Outcome> {
-  const { isCopy = false } = await task.retry('a cluster', () => clusters.kvorum.client.status());
-  const sides = sidesOf(clusters);
-  const agreement = await verify(task, ...sides, isCopy).catch((error: unknown) => {
+  const { isCopy } = await task.retry('a cluster', () => clusters.kvorum.client.status());
+  const [source, destination] = sidesOf(clusters);
+  const agreement = await compare(task, source, destination, isCopy && 'destination');
+  return { text: describe(agreement, await task.retry('the source', source.revision)) };
+}
+
+/** Checks that etcd has all of kvorum's data, and that kvorum cannot accept any more. */
+export async function checkWayBack(
+  task: Task,
+  { kvorum: { client }, channel }: Clusters,
+  discards: { readonly v2Keys: boolean; readonly extensions: boolean },
+): Promise<Outcome> {
+  const [source, destination] = [createKvorumSide(client), createEtcdSide(channel)];
+  const isReadOnly = async (): Promise<boolean> => {
+    const { isFenced, isCopy } = await task.retry('the source', () => currentStatus(client));
+    return isFenced ?? isCopy ?? false;
+  };
+  const wasReadOnly = await isReadOnly();
+  // Their holders still renew them in kvorum.
+  if (wasReadOnly) await renewLeases(task, destination);
+  const agreement = await (wasReadOnly
+    ? verify(task, source, destination, 'source')
+    : compare(task, source, destination, undefined));
+  const sourceRevision = await task.retry('the source', source.revision);
+  const text = describe(agreement, sourceRevision);
+  const remedy = 'run `kvorum fence enable`, and restore a new snapshot';
+  if (sourceRevision > agreement.revision)
+    return {
+      text,
+      problem: `etcd lacks the writes after revision ${agreement.revision}: ${remedy}`,
+    };
+  if (!wasReadOnly || !(await isReadOnly()))
+    return { text, problem: `kvorum is not fenced, so etcd would lack its next writes: ${remedy}` };
+  const lost = [...source.omissions].filter((kind) =>
+    kind === 'v2 keys' ? !discards.v2Keys : !discards.extensions,
+  );
+  if (lost.length === 0) return { text };
+  const flags = new Set(
+    lost.map((kind) => (kind === 'v2 keys' ? '--discard-v2-keys' : '--discard-extensions')),
+  );
+  const what = `kvorum has data that etcd lacks (${lost.join(', ')})`;
+  return { text, problem: `${what}: to go back without it, pass ${[...flags].join(' ')}` };
+}
+
+/** Returns the status of a member that has applied every acknowledged write. */
+async function currentStatus(client: Client): Promise<StatusReply> {
+  return client.status({ endpoint: await currentEndpoint(client) });
+}
+
+/** Keeps a cluster's present leases alive until the task ends. */
+async function renewLeases(task: Task, side: Side): Promise<void> {
+  const leases = new LeaseMirror(side, new RevisionWriter(side));
+  leases.adopt((await task.retry('the destination', side.leases)).map((id) => [id, 0]));
+  leases.keepAlive(side.renewLease, task).catch((why) => task.stop(why));
+}
+
+/** Like `verify`, but compares only the keys for a user who may take no snapshot. */
+function compare(
+  task: Task,
+  source: Side,
+  destination: Side,
+  readOnly: 'destination' | undefined,
+): Promise<Agreement> {
+  return verify(task, source, destination, readOnly).catch((error: unknown) => {
     acceptDenial(task, error);
-    return verifyKeys(task, ...sides);
+    return verifyKeys(task, source, destination);
   });
-  return { text: describe(agreement) };
 }
 
 /** Replicates until `finish` aborts, and then catches up. Changes nothing in the source. */
@@ -110,7 +173,7 @@ async function warnOfObstacles(
 ): Promise<void> {
   const checks: (() => Promise<unknown>)[] = [
     () => refuseUnwritable(task, kvorum.client),
-    () => warnOfMissingServices(task, kvorum, channel),
+    () => refuseMissingServices(task, kvorum, channel),
     () => refuseV2Keys(channel),
   ];
   if (claim !== undefined) checks.push(() => new Fence(channel, claim).list());
@@ -161,7 +224,7 @@ export async function cutOver(
     await migration.begin();
     task.log(describe(migration.position));
     await reconcile();
-    await task.retry('a cluster', () => warnOfMissingServices(task, kvorum, channel));
+    await task.retry('a cluster', () => refuseMissingServices(task, kvorum, channel));
     await task.retry('the destination', () => refuseUnwritable(task, kvorum.client));
     await closeIn(task, migration);
     await task.retry('the destination', () => copy.checkEpoch());
@@ -222,6 +285,8 @@ function sidesOf({
   return isFromEtcd ? [etcd, kvorum] : [kvorum, etcd];
 }
 
-function describe({ revision, keyCount }: Agreement): string {
-  return `equal at revision ${revision}: ${keyCount} keys`;
+function describe({ revision, keyCount }: Agreement, sourceRevision = revision): string {
+  const text = `equal at revision ${revision}: ${keyCount} keys`;
+  if (sourceRevision === revision) return text;
+  return `${text}, but the source is ahead, at revision ${sourceRevision}`;
 }

@@ -48,7 +48,8 @@ export async function withImage<T>(
 }
 
 /**
- * Compares two images at the destination's revision.
+ * Compares two images at the destination's revision. Unless `isExact`, a difference in users or
+ * leases is only a warning.
  *
  * @throws Divergence, MigrationError
  */
@@ -56,7 +57,7 @@ export async function compareImages(
   task: Task,
   source: Image,
   destination: Image,
-  { coversLeases, isCopy }: { readonly coversLeases: boolean; readonly isCopy: boolean },
+  { coversLeases, isExact }: { readonly coversLeases: boolean; readonly isExact: boolean },
 ): Promise<Comparison> {
   const { revision } = destination;
   checkOrder(source.revision, revision);
@@ -65,20 +66,24 @@ export async function compareImages(
   const leases = coversLeases ? compareLeases(source, destination) : [];
   const auth = compareAuth(source, destination).slice(0, DIFFERENCES_MAX);
   // The operator may manage the users of a writable cluster, and equal passwords hash differently.
-  if (!isCopy) for (const each of auth) task.warnOnce(`${each}: migrate does not copy this`);
+  if (!isExact) for (const each of auth) task.warnOnce(`${each}: migrate does not copy this`);
   // Such a cluster also raises a lease's TTL to its own minimum.
-  if (!isCopy) for (const each of leases.slice(0, DIFFERENCES_MAX)) task.warnOnce(each);
-  const differences = comparison.differences.concat(isCopy ? [...auth, ...leases] : []);
+  if (!isExact) for (const each of leases.slice(0, DIFFERENCES_MAX)) task.warnOnce(each);
+  const differences = comparison.differences.concat(isExact ? [...auth, ...leases] : []);
   if (differences.length > 0) throw new Divergence(revision, differences);
   return comparison;
 }
 
-/** Compares the clusters at the destination's revision, and changes neither. */
+/**
+ * Compares the clusters at the destination's revision, and changes neither.
+ *
+ * @param readOnly which of them accepts no writes, so that their users must be equal
+ */
 export function verify(
   task: Task,
   source: Side,
   destination: Side,
-  isCopy: boolean,
+  readOnly: 'source' | 'destination' | undefined,
 ): Promise<Agreement> {
   return withImage(task, 'the destination', destination, (destinationImage) =>
     withImage(task, 'the source', source, async (sourceImage) => {
@@ -87,11 +92,12 @@ export function verify(
         const what = `the source has compacted revision ${revision}, at which the destination is`;
         throw new MigrationError(`${what}: use --until-equal to catch up first`);
       }
-      const scope = { coversLeases: false, isCopy };
+      const isLevel = sourceImage.revision === revision;
+      const coversLeases = isLevel && readOnly === 'source';
+      const scope = { coversLeases, isExact: readOnly !== undefined };
       const { keyCount } = await compareImages(task, sourceImage, destinationImage, scope);
       // Leases have no revisions, so one that differs may have been granted a moment ago.
-      const leases =
-        sourceImage.revision === revision ? compareLeases(sourceImage, destinationImage) : [];
+      const leases = isLevel && !coversLeases ? compareLeases(sourceImage, destinationImage) : [];
       for (const each of leases.slice(0, DIFFERENCES_MAX)) task.warnOnce(each);
       return { revision, keyCount };
     }),

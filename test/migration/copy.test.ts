@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import type { OperatorClient } from '../../include/client.ts';
-import { CopyAction, DowngradeAction, EventKind } from '../../include/kvstore.ts';
+import { CopyAction, EventKind } from '../../include/kvstore.ts';
 import { ErrorCode } from '../../include/rpc.ts';
 import { createSystemClock } from '../../src/base/clock.ts';
 import { createRandom } from '../../src/base/random.ts';
@@ -32,7 +32,6 @@ skipFileWithout('etcd', 'etcdctl');
 t.setTimeout(900_000);
 
 const READ_ONLY = { code: ErrorCode.ReadOnlyCopy };
-const DOWNGRADE = { action: DowngradeAction.Enable, version: 10 };
 
 /** Starts one node on the result of a restore command. */
 async function restore(t: Test, line: string, flags: readonly string[] = []) {
@@ -77,13 +76,16 @@ t.test('a copy makes no history of its own until the cutover', async (t) => {
   await t.rejects(client.revokeLease(7n), READ_ONLY);
   await t.rejects(client.compact(2), READ_ONLY);
   await t.rejects(client.addRole('new'), READ_ONLY);
-  await t.rejects(client.downgrade(DOWNGRADE), READ_ONLY);
+  t.match(await run('fence enable'), { code: 1, errorOutput: 'read-only copy' });
   t.match(await run('status -w json'), { output: '"isCopy":true' });
   await etcd.grantLease(8n, 7);
   await until(async () => (await etcd.leaseTtl(8n)) === 0, { pause: nextPoll });
   t.match(await client.status(), { revision: 3, compactRevision: 0 }, 'after a longer lease');
 
   t.match(await migrate('--cutover'), { code: 0, output: 'cutover complete' });
+  t.match(await run('fence enable'), { code: 0 });
+  t.match(await migrate('--abort'), { code: 1, errorOutput: 'is fenced' });
+  t.match(await run('fence disable'), { code: 0 });
   await t.rejects(etcd.write([put('a', '2')]), /corrupt cluster/);
   t.match(await migrate('--until-equal'), { code: 1, errorOutput: 'already been promoted' });
   clearInterval(renewals);
@@ -94,7 +96,6 @@ t.test('a copy makes no history of its own until the cutover', async (t) => {
   await until(async () => (await client.get('leased')) === undefined, { pause: nextPoll });
   t.match(await migrate('--abort'), { code: 1, errorOutput: 'changed since the cutover' });
   await t.rejects(etcd.write([put('a', '2')]), /corrupt cluster/);
-  await t.resolves(client.downgrade(DOWNGRADE));
 });
 
 t.test('a copy without users refuses to start with a root password', async (t) => {
@@ -368,7 +369,7 @@ t.test('a cutover to a copy that is nearly full is refused, with the quota to se
   await t.resolves(client.put('a', '3'));
 });
 
-t.test('a copy that offers clients less than etcd does is warned of', async (t) => {
+t.test('a cutover to a copy that offers clients less than etcd does is refused', async (t) => {
   const endpoint = await startEtcd(t, ['--bcrypt-cost=4', '--enable-v2']);
   const file = join(temporaryDirectory(t), 'etcd.db');
   for (const line of [
@@ -378,14 +379,14 @@ t.test('a copy that offers clients less than etcd does is warned of', async (t) 
     `--user=root:secret snapshot save ${file}`,
   ])
     await etcdctl(endpoint, [...PATIENT, ...line.split(' ')]);
-  const warningsWith = async (flags: readonly string[]): Promise<string[]> => {
+  const cutOverWith = async (flags: readonly string[]) => {
     const directory = temporaryDirectory(t);
     await runCommand(['snapshot', 'restore', file, '--copy', '--name=default', '--data-dir=data'], {
       cwd: directory,
     });
     const copy = await startAsEtcd(t, directory, flags);
     const logins = ['--user=root:secret', '--etcd-user=root:secret', '--discard-v2-keys'];
-    const { code, errorOutput } = await runCommand([
+    return runCommand([
       'migrate',
       '--from',
       endpoint,
@@ -394,19 +395,27 @@ t.test('a copy that offers clients less than etcd does is warned of', async (t) 
       '--cutover',
       ...logins,
     ]);
-    t.equal(code, 0, errorOutput);
-    await etcdctl(endpoint, [...PATIENT, '--user=root:secret', 'alarm', 'disarm']);
-    return errorOutput.match(/^Warning: .*/gm) ?? [];
   };
-  t.match(await warningsWith(['--enable-grpc-gateway=false']), [
-    /the member list without a valid login.*--public-member-list/,
-    /as JSON.*--enable-grpc-gateway/,
-    /the v2 API.*--enable-v2/,
-  ]);
-  t.strictSame(await warningsWith(['--public-member-list', '--enable-v2']), []);
+  const refused = await cutOverWith(['--enable-grpc-gateway=false']);
+  t.equal(refused.code, 1);
+  t.match(refused.errorOutput, /the member list without a valid login.*--public-member-list/);
+  t.match(refused.errorOutput, /as JSON.*--enable-grpc-gateway/);
+  t.match(refused.errorOutput, /the v2 API.*--enable-v2/);
+  const alarms = await etcdctl(endpoint, [...PATIENT, '--user=root:secret', 'alarm', 'list']);
+  t.equal(alarms.output, '', 'etcd is not fenced');
+  const { code, errorOutput } = await cutOverWith(['--public-member-list', '--enable-v2']);
+  t.equal(code, 0, errorOutput);
+  t.notMatch(errorOutput, 'Warning');
 });
 
-t.test('a comparison keeps the exit codes of release 0.7', async (t) => {
+t.test('a comparison reports a source that is ahead', async (t) => {
+  const { etcd, migrate } = await startPair(t);
+  await etcd.write([put('b', '1')]);
+  const output = 'equal at revision 2: 1 keys, but the source is ahead, at revision 3\n';
+  t.match(await migrate('--verify'), { code: 0, output });
+});
+
+t.test('a comparison ignores unused TLS files, and exits with 2 without kvorum', async (t) => {
   const { cluster, endpoint, run, migrate } = await startPair(t);
   t.match(await run(`migrate --from http://${endpoint} --verify --etcd-cacert /missing`), {
     code: 0,

@@ -208,8 +208,9 @@ t.test('a rollback lets no client reach an etcd whose data differs from kvorum',
     t.not(code, 0, `${directories}`);
     t.match(output, 'Snapshot saved');
     t.notOk(HOSTS.some((host) => site.process('etcd', host).isRunning));
-    await site.run('on_all systemctl stop etcd-check kvorum-copy; on_all systemctl start kvorum');
+    await site.run('kvorum fence disable --endpoints $ETCD $TLS; on_all systemctl stop etcd-check');
     await site.run('on_all rm -r /var/lib/etcd-back /var/lib/etcd-back-wal');
     t.match(await site.run(`${etcdctl} get owner`), 'new');
+    t.match(await site.run(`${etcdctl} put owner new`), 'OK');
   }
 });

@@ -55,7 +55,11 @@ const MIGRATE_FLAGS = {
   },
   'discard-v2-keys': {
     type: 'boolean',
-    describe: "with --cutover: proceed although etcd's v2 keys are left behind",
+    describe: 'with --cutover, or --verify and --to: proceed although v2 keys are left behind',
+  },
+  'discard-extensions': {
+    type: 'boolean',
+    describe: 'with --verify and --to: leave deny rules, filtered ranges, quotas and limits behind',
   },
   'etcd-cacert': {
     ...TAKES.file,
@@ -79,8 +83,11 @@ Replicates a running etcd cluster to kvorum (--from), or kvorum to etcd (--to). 
 must be restored from a snapshot of the source; restore kvorum with --copy. The command compares \
 keys, leases, users and roles, and replays each later revision with the same number. After Ctrl-C, \
 it catches up and prints "equal at revision N". Give it the root role in both clusters, and five \
-times the size of a snapshot in TMPDIR. With --from, it warns if kvorum cannot serve etcd's \
-clients, and refuses a cutover to a copy that is nearly full.
+times the size of a snapshot in TMPDIR. It refuses a cutover to a copy that is nearly full, or \
+that cannot serve etcd's clients.
+
+With --to, --verify checks the way back to etcd. It fails unless kvorum is fenced and etcd has all \
+its data, and renews etcd's leases while it compares.
 
 Only --cutover and --abort change the source. If a cutover fails or is killed, run it again to \
 finish it, or give it up with --abort.`;
@@ -144,8 +151,11 @@ export const command: Command = defineCommand({
 });
 
 function checkModes(argv: Argv): void {
-  if (argv['discard-v2-keys'] && !argv.cutover)
-    rejectArguments('--discard-v2-keys needs --cutover');
+  const isWayBack = argv.verify && argv.to !== undefined;
+  if (argv['discard-v2-keys'] && !argv.cutover && !isWayBack)
+    rejectArguments('--discard-v2-keys needs --cutover, or --verify and --to');
+  if (argv['discard-extensions'] && !isWayBack)
+    rejectArguments('--discard-extensions needs --verify and --to');
   if (!argv.cutover && !argv.abort) return;
   const [mode, other] = MODES.filter((name) => argv[name]);
   if (other !== undefined) rejectArguments(`--${mode} cannot be combined with --${other}`);
@@ -155,9 +165,13 @@ function checkModes(argv: Argv): void {
 
 /** Runs the procedure that the flags select. While following, a second interrupt aborts. */
 function migrate(context: CommandContext, argv: Argv, clusters: Clusters): Promise<Outcome> {
+  const discards = {
+    v2Keys: argv['discard-v2-keys'] === true,
+    extensions: argv['discard-extensions'] === true,
+  };
   const run = (finish: AbortSignal, outer: AbortSignal): Promise<Outcome> =>
     inOneHistory(clusters.kvorum.client, outer, async (signal) => {
-      const { abortCutover, compareOnly, cutOver, follow } = await import(
+      const { abortCutover, checkWayBack, compareOnly, cutOver, follow } = await import(
         '../../migration/runner.ts'
       );
       const { Task } = await import('../../migration/task.ts');
@@ -166,12 +180,12 @@ function migrate(context: CommandContext, argv: Argv, clusters: Clusters): Promi
       const isBrief = argv.verify === true || argv.abort === true;
       const task = new Task(createSystemClock(), observerOf(context, line), signal, isBrief);
       try {
-        if (argv.verify) return await compareOnly(task, clusters);
+        if (argv.verify && clusters.isFromEtcd) return await compareOnly(task, clusters);
+        if (argv.verify) return await checkWayBack(task, clusters, discards);
         if (argv.abort) return await abortCutover(task, clusters);
         if (!argv.cutover) return await follow(task, clusters, finish);
         const abortCommand = abortCommandOf(argv);
-        const discardsV2Keys = argv['discard-v2-keys'] === true;
-        return await cutOver(task, clusters, { abortCommand, discardsV2Keys });
+        return await cutOver(task, clusters, { abortCommand, discardsV2Keys: discards.v2Keys });
       } catch (error) {
         // A full kvorum has rejected a replay before the check could name the quota to set.
         if (hasCode(error, ErrorCode.NoSpace)) await refuseUnwritable(task, clusters.kvorum.client);

@@ -1,0 +1,107 @@
+/** The way back to etcd: it loses no write of any client, and leaves no data behind unnoticed. */
+
+import { join } from 'node:path';
+import t, { type Test } from 'tap';
+import { connect } from '../../src/client/connect.ts';
+import { Child } from '../support/child.ts';
+import { runCommand } from '../support/cluster/processes.ts';
+import { etcdctl, PATIENT } from '../support/conformance/etcdctl.ts';
+import { startAsEtcd, startEtcd } from '../support/conformance/servers.ts';
+import { lostOf, startWriter, storedBelow } from '../support/migration/ledger.ts';
+import { guideBlock, Site } from '../support/migration/site.ts';
+import { needs, skipFileWithout } from '../support/requirements.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
+
+skipFileWithout('etcd', 'etcdctl', 'curl');
+t.setTimeout(900_000);
+
+const PATRONI_WRITER = join(import.meta.dirname, '../support/migration/patroni-writer.py');
+
+function startPatroniWriter(t: Test, site: Site) {
+  const hosts = site.urls('etcd').map((url) => new URL(url).host);
+  const files = Object.values(site.files('app'));
+  const child = new Child(['/usr/bin/python3', '-B', PATRONI_WRITER, hosts.join(), ...files]);
+  const acknowledged = (): string[] => child.output.split('\n').slice(0, -1);
+  const progress = (count = acknowledged().length + 10) => child.until(() => acknowledged()[count]);
+  return { child: child.endWith(t), acknowledged, progress };
+}
+
+t.test("Patroni's client and a native one lose no write", needs('patroni'), async (t) => {
+  const site = await Site.start(t);
+  const patroni = startPatroniWriter(t, site);
+  await patroni.progress();
+  await site.startCopy();
+  await site.run(guideBlock('--cutover'));
+  const { caFile: trustedCaFile, ...identity } = site.files('app');
+  const client = connect({ endpoints: site.urls('kvorum'), tls: { trustedCaFile, ...identity } });
+  t.teardown(() => client.close());
+  const native = startWriter(t, async (number) => {
+    const { revision } = await client.put(`native/${number}`, 'value');
+    return `native/${number}@${revision}`;
+  });
+  site.prepareRollback();
+
+  await Promise.all([patroni.progress(), native.progress()]);
+  await site.run(guideBlock('back.db'));
+  await site.run('kvorum fence disable --endpoints $ETCD $TLS; on_all systemctl stop etcd-check');
+  await site.run('on_all rm -r /var/lib/etcd-back /var/lib/etcd-back-wal; rm back.db');
+
+  await Promise.all([patroni.progress(), native.progress()]);
+  await site.run(guideBlock('back.db'));
+  await site.run(guideBlock('enable etcd'));
+  await patroni.progress();
+  await Promise.all([patroni.child.stop('SIGKILL'), native.stop()]);
+  const written = { 'patroni/': patroni.acknowledged(), 'native/': native.acknowledged };
+  for (const [prefix, writes] of Object.entries(written)) {
+    const stored = await storedBelow(site.channel('etcd'), prefix);
+    t.strictSame(lostOf(writes, stored), [], `${writes.length} writes below ${prefix} are kept`);
+  }
+});
+
+/** Starts kvorum and runs `lines` on it. Then starts an etcd from its snapshot. */
+async function startPair(t: Test, lines: readonly string[]) {
+  const directory = temporaryDirectory(t);
+  const { endpoint } = await startAsEtcd(t, directory, ['--enable-v2']);
+  const run = (line: string) => runCommand([...line.split(' '), '--endpoints', endpoint]);
+  for (const line of lines) t.match(await run(line), { code: 0 }, line);
+  const [file, data] = [join(directory, 'back.db'), join(directory, 'back')];
+  await etcdctl(endpoint, [...PATIENT, 'snapshot', 'save', file]);
+  await etcdctl('', ['snapshot', 'restore', file, `--data-dir=${data}`]);
+  const etcd = await startEtcd(t, [`--data-dir=${data}`]);
+  return { run, verify: (flags = '') => run(`migrate --to ${etcd} --verify ${flags}`.trim()) };
+}
+
+t.test('the comparison fails unless kvorum is fenced, and etcd has all its changes', async (t) => {
+  const { run, verify } = await startPair(t, ['put a 1']);
+  const verifyAfter = async (line: string) => {
+    for (const each of ['fence disable', line, 'fence enable']) await run(each);
+    return verify();
+  };
+  t.match(await verify(), { code: 1, errorOutput: 'kvorum is not fenced' });
+  t.match(await verifyAfter('get a'), { code: 0, output: 'equal at revision 2: 1 keys\n' });
+  t.match(await verifyAfter('role add late'), { code: 1, output: '"late": only in the source' });
+  await verifyAfter('role delete late');
+  t.match(await verifyAfter('lease grant 600'), { code: 1, output: /lease .*only in the source/ });
+  t.match(await verifyAfter('put b 1'), {
+    code: 1,
+    output: 'but the source is ahead, at revision 3',
+    errorOutput: 'etcd lacks the writes after revision 2',
+  });
+});
+
+t.test('data that etcd cannot take fails the comparison until it is discarded', async (t) => {
+  const { verify } = await startPair(t, [
+    'v2 set /_hidden/a 1',
+    'role add app',
+    'role grant-permission app readwrite secret --deny',
+    'quota set app/ --keys 10',
+    'fence enable',
+  ]);
+  t.match(await verify(), { code: 1, errorOutput: /--discard-v2-keys/ });
+  t.match(await verify('--discard-v2-keys'), {
+    code: 1,
+    errorOutput: /\(quotas or rate limits, deny rules\).* pass --discard-extensions/,
+  });
+  t.match(await verify('--discard-extensions'), { code: 1, errorOutput: '(v2 keys)' });
+  t.match(await verify('--discard-v2-keys --discard-extensions'), { code: 0 });
+});
