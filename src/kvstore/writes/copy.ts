@@ -13,6 +13,7 @@ import { ErrorCode } from '../../../include/rpc.ts';
 import { ALL_PAIRS } from '../map/pair-cursor.ts';
 import { NO_COPY, saveCopy } from '../records/copy.ts';
 import { createRevisionOf, versionOf } from '../records/key.ts';
+import { DATA_VERSIONS } from '../records/replay-rules.ts';
 import {
   deleteLease,
   hasLease,
@@ -26,9 +27,6 @@ import { raiseClusterVersion } from './downgrade.ts';
 import { checkpointLeases } from './leases.ts';
 import type { TxnPlanner } from './txn-planner.ts';
 import { beginWrite, removeKey, writeKey } from './write-transaction.ts';
-
-/** The first cluster version that has copies. */
-const COPY_VERSION = 11;
 
 /** Creates the StoreCopy of a store. */
 export function createCopy(access: StoreAccess, planner: TxnPlanner): StoreCopy {
@@ -53,7 +51,7 @@ export function createCopy(access: StoreAccess, planner: TxnPlanner): StoreCopy 
 /** Turns a store that is being restored into a copy. */
 export function beginCopy(state: StoreState): void {
   // An older release would ignore the record and accept writes. This version keeps it out.
-  raiseClusterVersion(state, COPY_VERSION);
+  raiseClusterVersion(state, DATA_VERSIONS.copy);
   saveCopy(state, { ...NO_COPY, phase: CopyPhase.Following });
   // The copy does not see renewals, so a checkpoint would end its lease early after the cutover.
   const checkpoints: { id: bigint; remainingSeconds: 0 }[] = [];

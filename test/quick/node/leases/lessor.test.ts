@@ -496,3 +496,22 @@ t.test('a rejected checkpoint is retried, and the lease still expires', async (t
   stage.pass(49);
   t.strictSame(stage.expiring(), [7n]);
 });
+
+t.test('no lease expires behind a fence, and each has its full TTL afterwards', async (t) => {
+  const stage = leading();
+  const setFenced = (isFenced: boolean): void =>
+    stage.lessor.followCopy({ isReadOnly: () => isFenced, isDemotable: () => false });
+  stage.grant(1n, 2);
+  stage.grant(2n, 5);
+  stage.pass(3);
+  const [overtaken] = stage.take();
+  setFenced(true);
+  stage.lessor.expiryApplied(overtaken!.body as ExpireRequest);
+  stage.pass(10);
+  t.equal(stage.lessor.renew(1n), 2, 'the store has ignored the expiry that the fence overtook');
+  setFenced(false);
+  stage.pass(1.9);
+  t.strictSame(stage.expiring(), []);
+  stage.pass(3.2);
+  t.strictSame(stage.expiring(), [1n, 2n]);
+});
