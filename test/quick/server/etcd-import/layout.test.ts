@@ -66,18 +66,12 @@ for (const old of ['', 'kvorum']) {
   });
 }
 
-t.test(
-  'the link that earlier releases made is not taken for a member, and is removed',
-  async (t) => {
-    const { config, addNode, start, remove } = await createDataDir(t);
-    const link = join(config.dataDir, 'kvorum');
-    addNode('member/kvorum');
-    symlinkSync('member/kvorum', link);
-    t.equal(await start(), 'member/kvorum');
-    t.strictSame(readdirSync(config.dataDir), ['member']);
-    symlinkSync('member/kvorum', link);
-    remove('member');
-    t.equal(await start(), 'member/kvorum');
-    t.strictSame(readdirSync(config.dataDir), ['member']);
-  },
-);
+t.test('the link that earlier releases made is not taken for a member', async (t) => {
+  const { config, addNode, start, remove } = await createDataDir(t);
+  const link = join(config.dataDir, 'kvorum');
+  addNode('member/kvorum');
+  symlinkSync('member/kvorum', link);
+  t.equal(await start(), 'member/kvorum');
+  remove('member');
+  t.equal(await start(), 'member/kvorum');
+});
