@@ -7,6 +7,7 @@
 
 import type { Member } from '../../include/client.ts';
 import { DNS_CONFIRM_MS, DNS_DOMAIN, DNS_STALE_MS, SKYDNS_PREFIX } from '../../include/dns.ts';
+import type { Log } from '../../include/log.ts';
 import type { NodeId } from '../../include/node.ts';
 import { SERVICES_PREFIX } from '../../include/recipes.ts';
 import { FrameType } from '../../include/rpc.ts';
@@ -27,6 +28,7 @@ const CONFIRM_TIMEOUT_MS = 2_000;
 /** Options for starting the DNS server. */
 export type DnsOptions = MemberClientOptions & {
   readonly nodeId: NodeId;
+  readonly log: Log;
   readonly place: DnsAddress;
   /** Zones served from SkyDNS keys. If omitted or empty, they are derived from the keys. */
   readonly zones?: readonly string[] | undefined;

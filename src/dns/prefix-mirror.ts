@@ -92,7 +92,7 @@ export class PrefixMirror implements WatchSink {
     if (this.#isClosed) return;
     this.isLoaded = true;
     this.#flow = new ResumableWatch({
-      router: node.router,
+      router: node.channel,
       principal: CLUSTER,
       only: node.endpoint,
       request: watchRequest(prefix, { prefix: true, startRevision: this.revision + 1 }),

@@ -250,7 +250,7 @@ export class ConnectionDispatcher {
   }
 
   #serveNative(socket: Socket, head: Buffer, user = ''): void {
-    const stream = this.#options.node.openFor({ remote: remoteOf(socket), user });
+    const stream = this.#options.node.open({ remote: remoteOf(socket), user });
     this.#relayed.add(stream);
     stream.once('close', () => this.#relayed.delete(stream));
     relayClient(socket, head, stream);

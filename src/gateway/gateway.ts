@@ -33,6 +33,7 @@ import { SharedCounters, singleThreadSlot, type ThreadSlot } from './threads/sha
 import { Siblings } from './threads/siblings.ts';
 import type { Tracer } from './tracing/tracer.ts';
 import type { FaultSwitch } from './ui/faults-page.ts';
+import { MemberChannels } from './ui/member-channels.ts';
 import { createUiPages } from './ui/ui-pages.ts';
 import { V2Api } from './v2/v2.ts';
 import { addAuth, type HashPassword } from './v3/auth.ts';
@@ -106,7 +107,9 @@ export async function startGateway(options: GatewayOptions): Promise<Gateway> {
   const counted = { meters, traffic, healthCounts, siblings, streams };
   const operatorPages = createPages({ node, methods, release, drain, ...counted });
   const sources = { node, streams, siblings, faults: options.faults };
-  const ui = options.hasUi === true ? createUiPages(sources) : undefined;
+  const ui = options.hasUi
+    ? createUiPages({ ...sources, channels: new MemberChannels(node, options) })
+    : undefined;
   const pages = new Map([...operatorPages, ...(ui?.pages ?? [])]);
   const common = { clock, log, tls, node, release, traffic, outboxes, threadCount: place.count };
   const dispatcher = new ConnectionDispatcher({

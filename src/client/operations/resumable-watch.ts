@@ -23,10 +23,10 @@ import {
   type WatchCancellation,
 } from '../../../include/rpc.ts';
 import { CallState } from '../routing/call.ts';
+import type { Channel } from '../routing/channel.ts';
 import { internalRequest, withPrincipal } from '../routing/credentials.ts';
 import type { Endpoint } from '../routing/endpoint.ts';
 import type { Link, LinkCall } from '../routing/link.ts';
-import type { Router } from '../routing/router.ts';
 import type { WatchListener } from '../routing/watch-listeners.ts';
 import { cancelAtNode, NO_OP, prepareRetry } from './watch-cancel.ts';
 
@@ -63,7 +63,7 @@ type ProgressRequest = {
 
 /** Options of a watch. */
 export type ResumableWatchOptions = {
-  readonly router: Router;
+  readonly router: Channel;
   /** The watch request. Its start revision applies to the first create request. */
   readonly request: WatchRequest;
   /** The principal on whose behalf a gateway watches. Defaults to the client's own user, if any. */

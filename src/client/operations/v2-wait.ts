@@ -21,9 +21,9 @@ import {
 } from '../../../include/rpc.ts';
 import { onAbort } from '../../base/abort.ts';
 import { CallState } from '../routing/call.ts';
+import type { Channel } from '../routing/channel.ts';
 import { withPrincipal } from '../routing/credentials.ts';
 import type { Link, LinkCall } from '../routing/link.ts';
-import type { Router } from '../routing/router.ts';
 import type { WatchListener } from '../routing/watch-listeners.ts';
 import { cancelAtNode, prepareRetry } from './watch-cancel.ts';
 
@@ -41,7 +41,7 @@ export type V2WaitSink = {
 
 /** Options of a v2 wait. */
 export type V2WaitOptions = {
-  readonly router: Router;
+  readonly router: Channel;
   readonly request: V2WaitRequest;
   /** The principal on whose behalf a gateway waits. Defaults to the client's own user, if any. */
   readonly principal?: ForwardedPrincipal | undefined;

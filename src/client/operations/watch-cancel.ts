@@ -2,16 +2,16 @@
 
 import { FrameType, type KvorumError, REQUEST_TIMEOUT_MS, Retry } from '../../../include/rpc.ts';
 import { requiresLogin } from '../routing/call.ts';
+import type { Channel } from '../routing/channel.ts';
 import { internalRequest } from '../routing/credentials.ts';
 import type { Link } from '../routing/link.ts';
-import type { Router } from '../routing/router.ts';
 
 /** No-op callback for a cancellation whose acknowledgement is not needed. */
 export const NO_OP = (): void => {};
 
 /** Cancels a watch at its node, if any. `onDone` receives the node's revision, or else 0. */
 export function cancelAtNode(
-  router: Router,
+  router: Channel,
   link: Link | undefined,
   watchId: number,
   onDone: (revision: number) => void = NO_OP,
@@ -27,7 +27,7 @@ export function cancelAtNode(
 }
 
 /** Logs in again or leaves the node that cancelled a watch. Returns false if neither helps. */
-export function prepareRetry(router: Router, link: Link, error: KvorumError): boolean {
+export function prepareRetry(router: Channel, link: Link, error: KvorumError): boolean {
   if (requiresLogin(error.code) && router.credentials?.isGateway === false) link.logIn();
   else if (error.retry === Retry.Never) return false;
   else router.failOverFrom(link, error.message);

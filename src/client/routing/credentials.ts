@@ -36,6 +36,8 @@ export type Credentials = {
   readonly onLogin: (endpoint: Endpoint, result: LoginResult) => void;
   /** Returns true if logging in (again) at this node may resolve an authentication error. */
   readonly mayRetryLogin: (endpoint: Endpoint) => boolean;
+  /** Called before a login is repeated, to fetch what the next one needs. */
+  readonly renew?: () => void;
   /** True for a gateway, which sends requests on behalf of other principals. */
   readonly isGateway: boolean;
   /** True for a token, which may expire while it is not used. */

@@ -37,22 +37,22 @@ import { deadlineError, lostError, withOutcome } from './call-errors.ts';
 import { type Credentials, internalRequest } from './credentials.ts';
 import { DeadlineTimer } from './deadline-timer.ts';
 import type { Endpoint } from './endpoint.ts';
-import type { KnownNodes } from './known-nodes.ts';
+import type { Nodes } from './known-nodes.ts';
 import type { Link, LinkCall } from './link.ts';
 import { probe } from './probe.ts';
-import type { RouterOptions } from './router-options.ts';
+import type { ChannelOptions } from './router-options.ts';
 import { Sessions } from './sessions.ts';
 import { WriteOrder } from './write-order.ts';
 
 /** The calls of one client. */
-export class Dispatcher {
+export class Dispatcher<Known extends Nodes = Nodes> {
   readonly clock: Clock;
-  readonly nodes: KnownNodes;
+  readonly nodes: Known;
   readonly credentials: Credentials | undefined;
   readonly sessions: Sessions = new Sessions(this);
   isClosed = false;
 
-  readonly #options: RouterOptions;
+  readonly #options: ChannelOptions;
   readonly #userCalls: Bag<LinkCall> = new Bag();
   readonly #internalCalls: Bag<LinkCall> = new Bag();
   readonly #order: WriteOrder = new WriteOrder(this);
@@ -61,7 +61,7 @@ export class Dispatcher {
   #ticker: Timer | undefined = undefined;
 
   /** @param onTick called every CONNECTION_TICK_MS, from the start of a call until `sleepIfIdle` */
-  constructor(options: RouterOptions, nodes: KnownNodes, onTick: () => void) {
+  constructor(options: ChannelOptions, nodes: Known, onTick: () => void) {
     this.clock = options.clock;
     this.nodes = nodes;
     this.credentials = options.credentials;
@@ -142,10 +142,8 @@ export class Dispatcher {
       return;
     }
     const link = call.only ?? this.nodes.choose(call.kind === CallKind.Read, nowMs);
-    if (link === undefined) this.parkUntil(call, this.nodes.soonestMs());
-    else if (nowMs < link.notBeforeMs && !isOnlyFor(call, link)) {
-      this.parkUntil(call, link.notBeforeMs);
-    } else this.sendTo(link, call);
+    if (nowMs < link.notBeforeMs && !isOnlyFor(call, link)) this.parkUntil(call, link.notBeforeMs);
+    else this.sendTo(link, call);
   }
 
   /** Sends a call to this node. A write follows the earlier ones instead, or waits for them. */

@@ -8,23 +8,21 @@
  */
 
 import { LEARNED_NODES_MAX } from '../../../include/client.ts';
-import { ErrorCode, type Redirect } from '../../../include/rpc.ts';
+import type { Redirect } from '../../../include/rpc.ts';
 import { type Endpoint, formatEndpoint } from './endpoint.ts';
 import type { Link } from './link.ts';
 import type { RouterOptions } from './router-options.ts';
 
 /** The client's initial knowledge of the nodes. */
-export type KnownNodesOptions = Pick<
-  RouterOptions,
-  'endpoints' | 'random' | 'discoversMembers' | 'isLocal'
->;
+export type KnownNodesOptions = Pick<RouterOptions, 'endpoints' | 'random' | 'discoversMembers'>;
+
+/** What a channel needs to know of its nodes. */
+export type Nodes = Pick<KnownNodes, 'all' | 'isSole' | 'linkTo' | 'choose' | 'failOverFrom'>;
 
 /** The nodes a client knows. */
 export class KnownNodes {
   /** True if the client discovers the cluster's members from the nodes. */
   readonly discoversMembers: boolean;
-  /** This process's own node, if the client runs inside a member. */
-  readonly local: Link | undefined;
   /** The node that takes writes, according to the last redirect, until it fails. */
   leader: Link | undefined = undefined;
 
@@ -41,7 +39,6 @@ export class KnownNodes {
     const { endpoints, random, discoversMembers = false } = options;
     this.discoversMembers = discoversMembers && endpoints.length === 1;
     this.#endpoints = endpoints.map(createLink);
-    this.local = options.isLocal === true ? this.#endpoints[0] : undefined;
     this.#pin = this.#endpoints[random.below(endpoints.length)]!;
     this.#createLink = createLink;
   }
@@ -63,13 +60,12 @@ export class KnownNodes {
   }
 
   /**
-   * Returns true if a node-specific error should be reported instead of retried elsewhere. That
-   * applies when the client was configured with a single node and has not failed over from it.
+   * True if the client was configured with a single node and has not failed over from it. An error
+   * that is specific to the node is then reported instead of retried elsewhere.
    */
-  isFinal(code: ErrorCode): boolean {
-    const isNodeSpecific = code === ErrorCode.CorruptCluster || code === ErrorCode.DataLoss;
+  get isSole(): boolean {
     const isLost = this.#pin !== this.#endpoints[0];
-    return isNodeSpecific && (this.#endpoints.length === 1 || (this.discoversMembers && !isLost));
+    return this.#endpoints.length === 1 || (this.discoversMembers && !isLost);
   }
 
   /** Returns the link to an endpoint or learned node, creating it if necessary. */
@@ -101,10 +97,9 @@ export class KnownNodes {
   /**
    * Chooses a node: the known leader for anything but reads, otherwise the pinned endpoint,
    * otherwise the next endpoint that is not backing off after a failure. Learned nodes come last.
-   *
-   * @returns undefined if all nodes are backing off
+   * If all nodes are backing off, it chooses the one whose backoff ends first.
    */
-  choose(isRead: boolean, nowMs: number): Link | undefined {
+  choose(isRead: boolean, nowMs: number): Link {
     if (!isRead && this.leader !== undefined && nowMs >= this.leader.notBeforeMs) {
       return this.leader;
     }
@@ -116,12 +111,7 @@ export class KnownNodes {
       return link;
     }
     for (const link of this.#learned.values()) if (nowMs >= link.notBeforeMs) return link;
-    return undefined;
-  }
-
-  /** Returns the earliest time at which a node's backoff ends. */
-  soonestMs(): number {
-    return Math.min(...this.all.map((link) => link.notBeforeMs));
+    return this.all.reduce((one, other) => (other.notBeforeMs < one.notBeforeMs ? other : one));
   }
 
   /**

@@ -54,7 +54,6 @@ import {
   SNAPSHOT_TICKS_MAX,
 } from '../../rpc/connections/limits.ts';
 import type { FlushQueue } from '../../rpc/frames/flush-queue.ts';
-import type { PagePool } from '../../rpc/frames/page-pool.ts';
 import { type Call, CallState, replyTypeOf } from './call.ts';
 import { beginLogin, type Credentials, endLogin, LOGIN_ID } from './credentials.ts';
 import { type Endpoint, formatEndpoint } from './endpoint.ts';
@@ -83,25 +82,17 @@ export type MemberRole = {
   readonly appliesTo: (endpoint: Endpoint) => boolean;
 };
 
-/** Exchanges ClientNotice frames over a gateway's link to its own node. */
-export type NoticeChannel = {
-  /** Called after each login, before any queued request is sent. */
-  readonly onLoggedIn: (connection: Connection) => void;
-  /** The node wants a client connection closed. */
-  readonly onDisconnect: (connectionId: number) => void;
-};
-
 /** How a link connects. */
 export type DialOptions = {
   readonly openStream: OpenStream;
   /** How a member connects to other nodes, if not as a client. */
   readonly memberRole?: MemberRole | undefined;
   readonly dialTimeoutMs: number;
-  /** The first endpoint is this process's own node, which forwards requests if it can. */
-  readonly isLocal?: boolean;
+  /** Called once per connection, after any login and before the first request. */
+  readonly onConnection?: ((connection: Connection) => void) | undefined;
 };
 
-/** The settings and callbacks that a link gets from its router. */
+/** The settings and callbacks that a link gets from its channel. */
 export type LinkOwner = {
   readonly options: DialOptions;
   readonly clock: Clock;
@@ -111,9 +102,11 @@ export type LinkOwner = {
   /** The cluster's ID; 0n before its first response. */
   readonly clusterId: bigint;
   /** Judges each node's history, and throws to refuse it. Without it, the cluster ID decides. */
-  readonly guard:
+  readonly guard?:
     | { readonly admit: (link: Link, lineage: Lineage | undefined, hasSameId: boolean) => void }
     | undefined;
+  /** False if calls have no other node to go to. */
+  readonly canFailOver: boolean;
   readonly onReady: (link: Link) => void;
   /** The connection failed or ended. Each of its calls then goes to `onUnsent` or `onLost`. */
   readonly onDown: (link: Link, reason: string) => void;
@@ -148,9 +141,6 @@ export class Link {
   isProbing = false;
   /** When the node last sent HELLO or rejected a request. */
   lastResponseMs = Number.NEGATIVE_INFINITY;
-  notices: NoticeChannel | undefined = undefined;
-  /** The buffers in which a gateway receives the large replies of its own node. */
-  pages: PagePool | undefined = undefined;
 
   /** Number of consecutive status responses without a leader. */
   #leaderlessCount = 0;
@@ -158,6 +148,8 @@ export class Link {
   readonly #limits: ConnectionLimits;
   #connection: Connection | undefined = undefined;
   #isReady = false;
+  /** `onConnection` has been called for this connection. */
+  #isAnnounced = false;
   readonly #queue: Ring<LinkCall> = new Ring();
   readonly #table: (LinkCall | typeof ABANDONED | undefined)[] = [];
   readonly #freeSlots: number[] = [];
@@ -301,7 +293,7 @@ export class Link {
     if (!this.#table.some(isLongTask)) return false;
     const mayMove = (call: LinkCall | typeof ABANDONED | undefined): boolean =>
       typeof call === 'object' && call.only !== this && !isLongTask(call);
-    return this.#owner.options.isLocal === true || !(this.isWatched || this.#table.some(mayMove));
+    return !this.#owner.canFailOver || !(this.isWatched || this.#table.some(mayMove));
   }
 
   /**
@@ -339,14 +331,13 @@ export class Link {
 
   #onReady(connection: Connection): void {
     connection.onFrame = this.#onFrame;
-    if (this.pages !== undefined) connection.receiveIn(this.pages);
     connection.onClose = (_connection, reason, error) => this.#onEnd(reason, error);
     this.failedCount = 0;
     this.lastResponseMs = this.#owner.clock.nowMs();
     this.nodeId = connection.hello?.nodeId ?? NO_NODE;
     this.#owner.onReady(this);
     this.logIn();
-    this.#sendQueued();
+    if (this.#isReady) this.#beginSending();
   }
 
   #onLoggedIn(type: number, buffer: Buffer, start: number, end: number): void {
@@ -355,8 +346,7 @@ export class Link {
     this.#loginError = endLogin(credentials, this.endpoint, type, buffer, start, end);
     if (this.#loginError === undefined) {
       this.#isReady = true;
-      this.notices?.onLoggedIn(this.#connection!);
-      return this.#sendQueued();
+      return this.#beginSending();
     }
     const isFinal = this.#loginError.retry === Retry.Never;
     for (const call of this.takeQueued()) {
@@ -364,6 +354,12 @@ export class Link {
       if (isFinal) this.#owner.onLoginRejected(call, this.#loginError);
       else this.#owner.onRejected(this, call, this.#loginError);
     }
+  }
+
+  #beginSending(): void {
+    if (!this.#isAnnounced) this.#owner.options.onConnection?.(this.#connection!);
+    this.#isAnnounced = true;
+    this.#sendQueued();
   }
 
   readonly #onFrame = (
@@ -378,7 +374,6 @@ export class Link {
       this.#listeners.dispatch(this, type, id, buffer, start, end);
       return;
     }
-    if (type === FrameType.ClientNotice) return this.notices?.onDisconnect(id);
     if (id === LOGIN_ID) return this.#onLoggedIn(type, buffer, start, end);
     const slot = id - 1;
     const call = this.#table[slot];
@@ -460,6 +455,7 @@ export class Link {
   #onEnd(reason: CloseReason, error: KvorumError | undefined): void {
     const wasReady = this.#isReady;
     this.#isReady = false;
+    this.#isAnnounced = false;
     this.#isLoggingIn = false;
     this.#loginError = undefined;
     this.#forwardsUntilMs = undefined;

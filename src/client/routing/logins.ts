@@ -3,10 +3,16 @@
 import type { KvorumError } from '../../../include/rpc.ts';
 import { CallState, requiresLogin } from './call.ts';
 import type { Dispatcher } from './dispatcher.ts';
+import type { Nodes } from './known-nodes.ts';
 import type { Link, LinkCall } from './link.ts';
 
 /** Maximum number of retries after a new login. Permissions may keep changing between them. */
 const LOGINS_MAX = 8;
+
+/** Repeats the login at every connected node. */
+export function logInAgain(nodes: Nodes): void {
+  for (const link of nodes.all) if (link.isConnected) link.logIn();
+}
 
 /** Logs in again and retries a rejected call, if that may resolve its error. Returns true if so. */
 export function retryAfterLogin(
@@ -21,8 +27,8 @@ export function retryAfterLogin(
   // A write that was rejected during apply needs a new sequence number, because the old one would
   // return the cached response.
   if (!call.isOutcomeUnknown) sessions.renumber(call);
-  // A gateway gets its secret for the other nodes from its own node.
-  for (const each of nodes.all) if (each.isConnected) each.logIn();
+  credentials.renew?.();
+  logInAgain(nodes);
   dispatcher.backOff(call);
   return true;
 }

@@ -1,6 +1,7 @@
 /**
  * A client that runs inside a member, as the gateway and the DNS server do. It authenticates to its
- * node with the member's secret, and sends requests as the member or on behalf of a client.
+ * node with the member's secret, and sends requests as the member or on behalf of a client. It
+ * talks to no other node: its own forwards whatever only the leader serves.
  */
 
 import type { Duplex } from 'node:stream';
@@ -23,15 +24,11 @@ import {
 } from '../../../include/rpc.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { Random } from '../../base/random.ts';
-import type { OpenStream } from '../../rpc/connections/dial.ts';
+import type { Connection } from '../../rpc/connections/connection.ts';
+import { openTcp } from '../../rpc/connections/dial.ts';
+import { type Channel, openChannel } from './channel.ts';
 import { gatewayCredentials, withPrincipal } from './credentials.ts';
 import { type Endpoint, parseEndpoint } from './endpoint.ts';
-import {
-  type MemberTransport,
-  type MemberTransportOptions,
-  openMemberTransport,
-} from './member-transport.ts';
-import { Router } from './router.ts';
 import { bodyOf } from './send-request.ts';
 
 /** The party on whose behalf a request is sent. */
@@ -47,9 +44,12 @@ export type Sender = {
 const MEMBER_SENDER: Sender = { principal: CLUSTER };
 
 /** Options for connecting to the local node. */
-export type MemberClientOptions = MemberTransportOptions & {
+export type MemberClientOptions = {
   /** `host:port` of the node's native port. */
   readonly endpoint: string;
+  /** Opens an in-process stream to the node. If omitted, the node's port is used, in plaintext. */
+  readonly openOwn?: ((client?: RelayedClient) => Duplex) | undefined;
+  readonly clock: Clock;
   readonly random: Random;
   /** Secret that authenticates this client to its node. The client is anonymous if omitted. */
   readonly secret?: string | undefined;
@@ -64,17 +64,15 @@ export type MemberClientOptions = MemberTransportOptions & {
 /** A client of the local node. */
 export class MemberClient {
   readonly clock: Clock;
-  /** Opens a connection to a node. */
-  readonly openStream: OpenStream;
-  readonly router: Router;
-  /** The local node's endpoint, regardless of which node is the leader. */
+  /** Opens a further connection to the node, for the client if given. The caller owns it. */
+  readonly open: (client?: RelayedClient) => Duplex;
+  readonly channel: Channel;
+  /** The local node's endpoint. */
   readonly endpoint: Endpoint;
   /** The node's configured limits. */
   readonly limits: Limits;
   /** The timeout of an ordinary request. */
   readonly timeoutMs: number;
-  readonly #dialer: MemberTransport;
-  readonly #openOwn: MemberClientOptions['openOwn'];
   readonly #forwardsOrigins: boolean;
 
   constructor(options: MemberClientOptions) {
@@ -83,21 +81,17 @@ export class MemberClient {
     this.limits = limits;
     this.timeoutMs = GATEWAY_TIMEOUT_MS + 2 * (options.electionMs ?? ELECTION_MS);
     this.endpoint = parseEndpoint(options.endpoint);
-    this.#dialer = openMemberTransport(this.endpoint, options);
-    this.openStream = this.#dialer.open;
-    this.#openOwn = options.openOwn;
+    this.open = options.openOwn ?? (() => openTcp(this.endpoint.host, this.endpoint.port));
     this.#forwardsOrigins = forwardsOrigins;
-    this.router = new Router({
-      endpoints: [this.endpoint],
+    this.channel = openChannel(this.endpoint, {
       dialTimeoutMs: DIAL_TIMEOUT_MS,
       hasSessions: true,
       awaitsReads: true,
       requestBytesMax: limits.requestBytesMax,
       clock,
       random,
-      openStream: this.openStream,
-      memberRole: this.#dialer.memberRole,
-      isLocal: options.openOwn !== undefined,
+      openStream: () => this.open(),
+      onConnection: (connection) => this.onConnection(connection),
       credentials:
         secret === undefined ? undefined : gatewayCredentials(this.endpoint, Buffer.from(secret)),
       onEvent: () => {},
@@ -105,19 +99,20 @@ export class MemberClient {
   }
 
   /**
-   * Sends a request to the local node without following redirects. Rejects on timeout.
+   * Sends a request that is not retried. Rejects on timeout.
    * @param caller defaults to the member's own identity
    */
   requestLocal<Type extends RequestType>(
     request: { readonly type: Type } & Requests[Type],
     timeoutMs: number = this.timeoutMs,
-    caller: Sender = MEMBER_SENDER,
+    caller?: Sender,
   ): Promise<Replies[Type]> {
-    return this.requestAt<Type>(this.endpoint, request, timeoutMs, caller);
+    return this.requestOn<Type>(this.channel, this.endpoint, request, timeoutMs, caller);
   }
 
-  /** Sends a request to one member without following redirects. Rejects on timeout. */
-  requestAt<Type extends RequestType>(
+  /** Like `requestLocal`, on a channel to any member. */
+  requestOn<Type extends RequestType>(
+    channel: Channel,
     endpoint: Endpoint,
     request: { readonly type: Type } & Requests[Type],
     timeoutMs: number,
@@ -125,20 +120,17 @@ export class MemberClient {
   ): Promise<Replies[Type]> {
     return new Promise((resolve, reject) => {
       const settle = (reply: Reply): void => resolve(bodyOf<Type>(request.type, reply));
-      this.router.start(this.withCaller(caller, request), endpoint, timeoutMs, settle, reject);
+      channel.start(this.withCaller(caller, request), endpoint, timeoutMs, settle, reject);
     });
   }
 
-  /** Opens a connection to the local node for a native client. The caller owns the stream. */
-  openFor(client: RelayedClient): Duplex {
-    return this.#openOwn?.(client) ?? this.openStream(this.endpoint.host, this.endpoint.port);
+  /** Fails in-flight requests and closes the connection. */
+  close(): void {
+    this.channel.close();
   }
 
-  /** Fails in-flight requests and closes the connections. */
-  close(): void {
-    this.router.close();
-    this.#dialer.close();
-  }
+  /** Called for each connection to the node, after the login and before the first request. */
+  protected onConnection(_connection: Connection): void {}
 
   /** Wraps a request with its principal and origin. A login carries its own identity. */
   protected withCaller(caller: Sender, request: OwnRequest): Request {

@@ -1,6 +1,6 @@
 /**
- * The transport that a gateway or other component of a member uses to reach nodes. It reaches its
- * own node in-process, bypassing the port and TLS, and other nodes over the peer transport.
+ * The transport with which a component of a server reaches several nodes. It reaches its own node
+ * in-process, bypassing the port and TLS, and other nodes over the peer transport.
  */
 
 import type { Duplex } from 'node:stream';

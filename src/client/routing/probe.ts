@@ -9,13 +9,13 @@ import type { Clock } from '../../base/clock.ts';
 import { parseMemberUrls } from '../../base/member-urls.ts';
 import { PROBE_MS_MAX } from './call.ts';
 import type { Endpoint } from './endpoint.ts';
-import type { KnownNodes } from './known-nodes.ts';
+import type { KnownNodes, Nodes } from './known-nodes.ts';
 import type { Link } from './link.ts';
 
 /** What probes need of the dispatcher. */
-export type ProbeOptions = {
+export type ProbeOptions<Known extends Nodes = KnownNodes> = {
   readonly clock: Pick<Clock, 'nowMs'>;
-  readonly nodes: KnownNodes;
+  readonly nodes: Known;
   readonly send: (
     request: AsRequest['request'],
     only: Endpoint,
@@ -26,7 +26,7 @@ export type ProbeOptions = {
 };
 
 /** Requests a node's status. Moves watches off a leaderless node, which may get no updates. */
-export function probe({ clock, nodes, send }: ProbeOptions, link: Link): void {
+export function probe({ clock, nodes, send }: ProbeOptions<Nodes>, link: Link): void {
   if (link.isProbing) return;
   link.isProbing = true;
   send(

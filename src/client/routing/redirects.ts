@@ -8,11 +8,12 @@
 import { REDIRECT_HOPS_MAX } from '../../../include/client.ts';
 import type { NodeId } from '../../../include/node.ts';
 import type { Dispatcher } from './dispatcher.ts';
+import type { KnownNodes } from './known-nodes.ts';
 import type { Link, LinkCall } from './link.ts';
 
 /** Resends a call that `from` has redirected to `leader`, now or after a backoff. */
 export function followRedirect(
-  dispatcher: Dispatcher,
+  dispatcher: Dispatcher<KnownNodes>,
   call: LinkCall,
   from: Link,
   leader: Link,
@@ -22,7 +23,7 @@ export function followRedirect(
   const nowMs = clock.nowMs();
   call.redirectCount += 1;
   const isLoop = leader === from || call.redirectCount > REDIRECT_HOPS_MAX;
-  const next = isLoop ? undefined : chooseNext(nodes.local, from, leader, nowMs);
+  const next = isLoop ? undefined : chooseNext(from, leader, nowMs);
   if (next !== undefined) {
     nodes.leader = next;
     return dispatcher.sendTo(next, call);
@@ -35,9 +36,7 @@ export function followRedirect(
 }
 
 /** Returns the node for the call, or undefined if it must back off. */
-function chooseNext(local: Link | undefined, from: Link, leader: Link, nowMs: number) {
-  // The local node redirects only to a leader of an older release. It may forward to this one.
-  if (from !== local && local?.isConnected === true) return local;
+function chooseNext(from: Link, leader: Link, nowMs: number): Link | undefined {
   const isBackingOff = nowMs < leader.notBeforeMs;
   if (!leader.isUnreachable || !from.requestForwarding(nowMs)) {
     return isBackingOff ? undefined : leader;

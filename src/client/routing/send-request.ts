@@ -5,9 +5,9 @@ import type { Replies, Reply, Request, Requests, RequestType } from '../../../in
 import { onAbort } from '../../base/abort.ts';
 import { assert } from '../../base/assert.ts';
 import { mayHaveTakenEffect } from './call.ts';
+import type { Channel } from './channel.ts';
 import { parseEndpoint } from './endpoint.ts';
 import type { LinkCall } from './link.ts';
-import type { Router } from './router.ts';
 
 /**
  * Sends the request that `build` builds. The promise rejects if `build` throws.
@@ -28,9 +28,9 @@ export type SendRequest = <Type extends RequestType, Result = Replies[Type]>(
  */
 export const UNSENT_ONLY: unique symbol = Symbol.for('kvorum.unsentOnly');
 
-/** Creates the function that sends requests through a router. @param wrap adds an envelope */
+/** Creates the function that sends requests through a channel. @param wrap adds an envelope */
 export function createSendRequest(
-  router: Router,
+  channel: Channel,
   requestTimeoutMs: number,
   wrap: (request: Requests[RequestType]) => Request = (request) => request,
 ): SendRequest {
@@ -48,13 +48,13 @@ export function createSendRequest(
         resolve(convert === undefined ? (body as never) : convert(body));
       };
       if (!signal)
-        return noteTimeout(router.start(request, only, timeoutMs, settle, reject), options);
+        return noteTimeout(channel.start(request, only, timeoutMs, settle, reject), options);
       const stopListening = onAbort(signal, () => {
         if (call !== undefined && UNSENT_ONLY in signal && mayHaveTakenEffect(call)) {
           call.timeoutMs = Number.POSITIVE_INFINITY;
           return;
         }
-        if (call !== undefined) router.cancel(call);
+        if (call !== undefined) channel.cancel(call);
         reject(signal.reason);
       });
       const onReply = (reply: Reply): void => {
@@ -65,7 +65,7 @@ export function createSendRequest(
         stopListening();
         reject(error);
       };
-      const call = router.start(request, only, timeoutMs, onReply, onError);
+      const call = channel.start(request, only, timeoutMs, onReply, onError);
       noteTimeout(call, options);
     });
 }

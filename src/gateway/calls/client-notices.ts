@@ -8,7 +8,7 @@
 
 import type { Socket } from 'node:net';
 import { type ClientNotice, type ClientProtocol, NoticeKind } from '../../../include/clients.ts';
-import type { NoticeChannel } from '../../client/routing/link.ts';
+import { FrameType } from '../../../include/rpc.ts';
 import { writeClientNotice } from '../../rpc/codecs/clients.ts';
 import type { Connection } from '../../rpc/connections/connection.ts';
 import { addressOfSocket } from '../../rpc/connections/remote-name.ts';
@@ -20,7 +20,7 @@ const CONNECTION_ID_MAX = 0x7fff_ffff;
 const CACHED_READS_PER_NOTICE = 61;
 
 /** One gateway thread's reports to its node. */
-export class ClientNotices implements NoticeChannel {
+export class ClientNotices {
   readonly #open: Map<number, { socket: Socket; opened: ClientNotice }> = new Map();
   readonly #ids: WeakMap<object, number> = new WeakMap();
   #node: Connection | undefined;
@@ -60,13 +60,15 @@ export class ClientNotices implements NoticeChannel {
     this.send(connectionId, { kind: NoticeKind.CachedReads, path, count, eachBytes });
   }
 
-  onLoggedIn(connection: Connection): void {
-    if (connection === this.#node) return;
+  /** Takes the node's notices off a new connection, and reports all clients on it. */
+  attach(connection: Connection): void {
+    const { onFrame } = connection;
+    connection.onFrame = (own, type, id, buffer, start, end) => {
+      // The node's only notice is that it wants a client's connection closed.
+      if (type === FrameType.ClientNotice) this.#open.get(id)?.socket.destroy();
+      else onFrame(own, type, id, buffer, start, end);
+    };
     this.#node = connection;
     for (const [id, { opened }] of this.#open) this.send(id, opened);
-  }
-
-  onDisconnect(connectionId: number): void {
-    this.#open.get(connectionId)?.socket.destroy();
   }
 }

@@ -18,6 +18,7 @@ import {
   type Requests,
   type RequestType,
 } from '../../../include/rpc.ts';
+import type { TlsNodeSettings } from '../../../include/tls.ts';
 import { assert } from '../../base/assert.ts';
 import { memoryBudget } from '../../base/memory.ts';
 import { countServed } from '../../base/served-count.ts';
@@ -25,6 +26,7 @@ import { MemberClient, type MemberClientOptions } from '../../client/routing/mem
 import type { ResponseHeader } from '../../etcd/schema/header.ts';
 import { ProtectedKeys } from '../../rpc/codecs/protected-keys.ts';
 import { listBytes } from '../../rpc/codecs/reply-parts.ts';
+import type { Connection } from '../../rpc/connections/connection.ts';
 import { StateVersion, type StateVersionMemory } from '../../rpc/connections/state-version.ts';
 import { PAGE_BYTES_MIN, PagePool } from '../../rpc/frames/page-pool.ts';
 import { usesPeerTls } from '../../tls/member-tls.ts';
@@ -41,6 +43,7 @@ export type Advertised = { readonly name: string; readonly clientUrls: readonly 
 export type NodeClientOptions = MemberClientOptions & {
   readonly clusterId: bigint;
   readonly nodeId: NodeId;
+  readonly tls?: TlsNodeSettings | undefined;
   readonly advertised?: Advertised | undefined;
   /** The gateway threads, which share the memory. Default: one. */
   readonly place?: { readonly count: number } | undefined;
@@ -82,13 +85,11 @@ export class NodeClient extends MemberClient {
     this.clusterId = clusterId;
     this.nodeId = nodeId;
     this.notices = options.secret === undefined ? undefined : new ClientNotices();
-    if (this.notices) this.router.attachNotices(this.endpoint, this.notices);
     this.memberId = memberIdOf(clusterId, nodeId);
     this.advertised = options.advertised;
     this.checksReconfiguration = options.checksReconfiguration ?? true;
     this.memory = memoryBudget(this.limits);
     this.pages = new PagePool(this.memory.pooledBytesMax / (options.place?.count ?? 1));
-    this.router.attachPages(this.endpoint, this.pages);
     this.scheduler = new Scheduler({
       clock: this.clock,
       protectedKeys: new ProtectedKeys(this.limits.protectedPrefixes),
@@ -103,7 +104,7 @@ export class NodeClient extends MemberClient {
   }
 
   /**
-   * Sends a request. The kind of request determines which node serves it.
+   * Sends a request, and retries it until its timeout.
    *
    * @param caller the caller; if its call ends, the request is cancelled and `reject` is called
    */
@@ -200,11 +201,16 @@ export class NodeClient extends MemberClient {
 
   readonly #sendNow: Send<Caller> = (request, caller, resolve, reject, timeoutMs) => {
     const wrapped = this.withCaller(caller, request);
-    const pending = this.router.start(wrapped, undefined, timeoutMs, resolve, reject);
+    const pending = this.channel.start(wrapped, undefined, timeoutMs, resolve, reject);
     return () => {
-      if (pending !== undefined) this.router.cancel(pending);
+      if (pending !== undefined) this.channel.cancel(pending);
     };
   };
+
+  protected override onConnection(connection: Connection): void {
+    connection.receiveIn(this.pages);
+    this.notices?.attach(connection);
+  }
 
   override close(): void {
     this.scheduler.close();
@@ -227,7 +233,7 @@ export class NodeClient extends MemberClient {
     reject: (error: KvorumError) => void,
   ): void {
     const type = hasWatches ? FrameType.WatchProgress : FrameType.Status;
-    this.router.start(
+    this.channel.start(
       this.withCaller(GATEWAY_CALLER, { type }),
       this.endpoint,
       hasWatches ? Number.POSITIVE_INFINITY : this.timeoutMs,

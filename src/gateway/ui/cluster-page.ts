@@ -21,6 +21,7 @@ import type { NodeClient } from '../calls/node-client.ts';
 import type { Exchange } from '../http/exchange.ts';
 import { KNOWN_MEMBERS, rosterOf } from '../v3/cluster.ts';
 import { ActivityHistory, HISTORY_SECONDS_MAX, type Readings } from './activity-history.ts';
+import type { MemberChannels } from './member-channels.ts';
 import { respondJson } from './respond-json.ts';
 
 /** How long a poll's result is reused for other requests. */
@@ -29,6 +30,7 @@ const FRESH_MS = 500;
 /** Serves the web UI's cluster endpoints. */
 export class ClusterPage {
   readonly #node: NodeClient;
+  readonly #channels: MemberChannels;
   readonly #poller: ClusterMonitor;
   readonly #history: ActivityHistory;
   #roster: readonly MemberRecord[] = [];
@@ -36,7 +38,8 @@ export class ClusterPage {
   #view: Promise<ClusterView> | undefined;
   #polledAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(node: NodeClient) {
+  constructor(node: NodeClient, channels: MemberChannels) {
+    this.#channels = channels;
     this.#node = node;
     this.#history = new ActivityHistory(node.clock, () => this.#readMetrics());
     const place = (endpoint = node.endpoint.name) => parseEndpoint(endpoint);
@@ -44,9 +47,9 @@ export class ClusterPage {
       {
         endpoints: [node.endpoint.name],
         status: (how) =>
-          node.requestAt(place(how?.endpoint), { type: FrameType.Status }, REQUEST_TIMEOUT_MS),
+          channels.request(place(how?.endpoint), { type: FrameType.Status }, REQUEST_TIMEOUT_MS),
         metrics: (how) =>
-          node.requestAt(place(how?.endpoint), { type: FrameType.Metrics }, REQUEST_TIMEOUT_MS),
+          channels.request(place(how?.endpoint), { type: FrameType.Metrics }, REQUEST_TIMEOUT_MS),
       },
       node.clock,
     );
@@ -102,8 +105,8 @@ export class ClusterPage {
 
   /** Reads a member's log tail. Returns undefined if the request fails. */
   async #readLog(address: string): Promise<MemberLog | undefined> {
-    const reply = await this.#node
-      .requestAt(parseEndpoint(address), { type: FrameType.LogTail }, REQUEST_TIMEOUT_MS)
+    const reply = await this.#channels
+      .request(parseEndpoint(address), { type: FrameType.LogTail }, REQUEST_TIMEOUT_MS)
       .catch(() => undefined);
     if (reply === undefined) return undefined;
     const { nodeId, nowMs, level, events } = reply;
@@ -128,7 +131,11 @@ export class ClusterPage {
     const read = async (id: number, endpoint: string) => {
       const request = { type: FrameType.Activity } as const;
       const place = parseEndpoint(endpoint);
-      const { families, revision } = await node.requestAt(place, request, REQUEST_TIMEOUT_MS);
+      const { families, revision } = await this.#channels.request(
+        place,
+        request,
+        REQUEST_TIMEOUT_MS,
+      );
       return [id, { families, revision, atMs: node.clock.nowMs() }] as const;
     };
     const others = (await this.#readRoster()).filter(({ id }) => id !== node.nodeId);

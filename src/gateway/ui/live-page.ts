@@ -16,6 +16,7 @@ import type { NodeClient } from '../calls/node-client.ts';
 import type { Caller } from '../calls/principal.ts';
 import { cookiePrincipal } from '../http/cookie.ts';
 import { type Exchange, IDLE_LISTENER } from '../http/exchange.ts';
+import type { MemberChannels } from './member-channels.ts';
 import { checkObservePermission, isDenial } from './observe-permission.ts';
 import { type MemberObservation, RaftViews } from './raft-views.ts';
 import { respondJsonError } from './respond-json.ts';
@@ -56,6 +57,7 @@ type Viewer = {
 /** Streams the members' Raft activity to the web UI. */
 export class LivePage {
   readonly #node: NodeClient;
+  readonly #channels: MemberChannels;
   readonly #faults: (() => FaultsView) | undefined;
   readonly #viewers: Map<Exchange, Viewer> = new Map();
   readonly #members: Map<NodeId, PolledMember> = new Map();
@@ -64,7 +66,8 @@ export class LivePage {
   #steps = 0;
 
   /** @param faults returns the injected faults; omitted if fault injection is unavailable */
-  constructor(node: NodeClient, faults?: () => FaultsView) {
+  constructor(node: NodeClient, channels: MemberChannels, faults?: () => FaultsView) {
+    this.#channels = channels;
     this.#node = node;
     this.#faults = faults;
   }
@@ -138,8 +141,8 @@ export class LivePage {
   async #poll(member: PolledMember): Promise<void> {
     member.isPolling = true;
     const request = { type: FrameType.Observe } as const;
-    const seen = await this.#node
-      .requestAt(member.endpoint, request, REQUEST_TIMEOUT_MS)
+    const seen = await this.#channels
+      .request(member.endpoint, request, REQUEST_TIMEOUT_MS)
       .catch(() => undefined);
     member.isPolling = false;
     member.isKnown = true;
@@ -154,7 +157,7 @@ export class LivePage {
     const nodes = await discoverNodes({
       endpoints: [...new Set([endpoint.name, ...known])],
       status: (how) =>
-        this.#node.requestAt(
+        this.#channels.request(
           parseEndpoint(how?.endpoint ?? endpoint.name),
           { type: FrameType.Status },
           REQUEST_TIMEOUT_MS,

@@ -19,6 +19,7 @@ import type { Caller } from '../calls/principal.ts';
 import type { Exchange } from '../http/exchange.ts';
 import { checkRoot } from '../v3/check-root.ts';
 import { changeMembers, KNOWN_MEMBERS, nodeIdOf } from '../v3/cluster.ts';
+import type { MemberChannels } from './member-channels.ts';
 import { respondJson } from './respond-json.ts';
 
 /** Transfers leadership, and responds once the target is the leader. */
@@ -54,6 +55,7 @@ export function addMember(node: NodeClient, exchange: Exchange): Promise<void> {
 /** Sets the log level on every member that `findAddresses` returns, then responds. */
 export function setLevel(
   node: NodeClient,
+  channels: MemberChannels,
   exchange: Exchange,
   findAddresses: () => Promise<readonly string[]>,
 ): Promise<void> {
@@ -67,7 +69,7 @@ export function setLevel(
     const request = { type: FrameType.LogLevel, body: { level } } as const;
     const endpoints = (await findAddresses()).map((place) => parseEndpoint(place));
     await Promise.all(
-      endpoints.map((place) => node.requestAt(place, request, node.timeoutMs, caller)),
+      endpoints.map((place) => channels.request(place, request, node.timeoutMs, caller)),
     );
   });
 }

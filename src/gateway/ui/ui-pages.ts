@@ -15,6 +15,7 @@ import { type FaultSwitch, handleFaults } from './faults-page.ts';
 import { handleLimits } from './limits-page.ts';
 import { LivePage } from './live-page.ts';
 import { createLoadPage } from './load-page.ts';
+import type { MemberChannels } from './member-channels.ts';
 import { addMember, listLearners, moveLeader, setLevel } from './member-pages.ts';
 import { filePages } from './page-files.ts';
 import { handleTimes } from './times-page.ts';
@@ -23,6 +24,7 @@ import { handleUsage } from './usage-page.ts';
 /** The data sources of the web UI. */
 export type UiSources = {
   readonly node: NodeClient;
+  readonly channels: MemberChannels;
   readonly streams: WatchStreams;
   readonly siblings: Siblings;
   /** Fault injection for a development cluster; undefined disables it. */
@@ -32,19 +34,19 @@ export type UiSources = {
 /** Web UI sections that have a direct URL, such as `/ui/keys`. */
 const NAMES = ['keys', 'services', 'clients', 'quotas', 'raft', 'operate', 'users'] as const;
 
-/** Creates the web UI's endpoints. `close` stops their background polling. */
-export function createUiPages({ node, streams, siblings, faults }: UiSources): {
+/** Creates the web UI's endpoints. `close` stops their polling and closes `channels`. */
+export function createUiPages({ node, channels, streams, siblings, faults }: UiSources): {
   readonly pages: Pages;
   readonly close: () => void;
 } {
-  const cluster = new ClusterPage(node);
-  const live = new LivePage(node, faults?.view);
+  const cluster = new ClusterPage(node, channels);
+  const live = new LivePage(node, channels, faults?.view);
   const isSecure = node.clientScheme === 'https';
   const get = (handle: Page['handle']): Page => ({ methods: ['GET'], handle });
   const put = (handle: Page['handle']): Page => ({ methods: ['PUT'], handle });
   const handleLog = (exchange: Exchange): void => {
     if (exchange.method === 'GET') void cluster.handleLog(exchange);
-    else void setLevel(node, exchange, () => cluster.findAddresses());
+    else void setLevel(node, channels, exchange, () => cluster.findAddresses());
   };
   const handleMember = (exchange: Exchange): void =>
     void (exchange.method === 'GET' ? listLearners : addMember)(node, exchange);
@@ -80,6 +82,7 @@ export function createUiPages({ node, streams, siblings, faults }: UiSources): {
   const close = (): void => {
     cluster.close();
     live.close();
+    channels.close();
   };
   return { pages, close };
 }

@@ -93,7 +93,7 @@ function wait(
     return !pendingRequests.isEnded;
   };
   const wait = new V2Wait({
-    router: node.router,
+    router: node.channel,
     request: { ...target, eventsMax: isStream ? V2_WAIT_EVENTS_MAX : 1 },
     principal,
     connectionId: exchange.outbox.connectionId,

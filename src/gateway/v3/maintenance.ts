@@ -19,7 +19,7 @@ import { streamSnapshot } from './snapshot.ts';
 
 /**
  * As in etcd, only the client's deadline ends a call whose time grows with the store. With an
- * infinite timeout, the router would repeat the call without limit.
+ * infinite timeout, the channel would repeat the call without limit.
  */
 const NO_TIMEOUT = DURATION_MS_MAX;
 

@@ -110,7 +110,7 @@ export class ServedWatch implements WatchSink {
     this.#hasFragments = request.fragment;
     this.#fragmentBytesMax = node.limits.requestBytesMax + ENVELOPE_BYTES;
     this.#flow = new ResumableWatch({
-      router: node.router,
+      router: node.channel,
       principal,
       connectionId: outbox.connectionId,
       only: node.endpoint,

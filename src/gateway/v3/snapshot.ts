@@ -45,7 +45,7 @@ export function streamSnapshot(
 }
 
 async function sendDatabase(
-  { endpoint, clock, openStream, router }: NodeClient,
+  { endpoint, clock, open, channel }: NodeClient,
   version: string,
   call: Call<SnapshotResponse>,
   log: Log,
@@ -73,8 +73,8 @@ async function sendDatabase(
   };
   // Imported lazily, since most gateways never send a snapshot.
   const { saveDatabase } = await import('../../etcd/store/export.ts');
-  const dialOptions = { endpoint, clock, openStream, dialTimeoutMs: DIAL_TIMEOUT_MS };
-  const from = { ...dialOptions, credentials: router.credentials, principal: call.principal };
+  const dialOptions = { endpoint, clock, openStream: () => open(), dialTimeoutMs: DIAL_TIMEOUT_MS };
+  const from = { ...dialOptions, credentials: channel.credentials, principal: call.principal };
   await saveDatabase(clock, memberIdOf, async (format) => {
     const options = { signal: ended.signal, format };
     await downloadSnapshot(from, (piece) => send(piece, format.databaseBytes), options);

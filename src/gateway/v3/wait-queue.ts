@@ -253,7 +253,7 @@ export function watchFrom(
 ): IterableWatch {
   const { principal, node } = contender;
   return new IterableWatch({
-    router: node.router,
+    router: node.channel,
     principal,
     connectionId: contender.outbox?.connectionId,
     isResumed,

@@ -20,6 +20,7 @@ import { createRandom, generateSeed } from '../../base/random.ts';
 import { type ClientEnvironment, connect } from '../../client/connect.ts';
 import { authRequests } from '../../client/operations/auth.ts';
 import { memberRequests } from '../../client/operations/members.ts';
+import { openChannel } from '../../client/routing/channel.ts';
 import {
   type Credentials,
   credentialsOf,
@@ -130,8 +131,7 @@ function connectWith(
     clock,
     log: NO_LOG,
   });
-  const router = new Router({
-    endpoints,
+  const options = {
     clusterId,
     credentials,
     dialTimeoutMs: DIAL_TIMEOUT_MS,
@@ -140,16 +140,18 @@ function connectWith(
     random: environment?.random ?? createRandom(generateSeed()),
     openStream: dialer.open,
     memberRole: dialer.memberRole,
-    isLocal: openOwn !== undefined,
     onEvent: () => {},
-  });
-  const send = createSendRequest(router, MEMBER_REQUEST_TIMEOUT_MS, (request) =>
+  };
+  const channel = openOwn
+    ? openChannel(endpoints[0]!, options)
+    : new Router({ ...options, endpoints });
+  const send = createSendRequest(channel, MEMBER_REQUEST_TIMEOUT_MS, (request) =>
     internalRequest(credentials, request as AsRequest['request']),
   );
   const clusterVersion = async (): Promise<number> =>
     (await send({}, () => ({ type: FrameType.Status }))).clusterVersion;
   const close = async (): Promise<void> => {
-    router.close();
+    channel.close();
     dialer.close();
   };
   environment?.onOpened(close);

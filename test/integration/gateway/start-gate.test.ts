@@ -23,7 +23,7 @@ t.test('a new member keeps gRPC clients and credentials waiting, but not probes'
   // The request timeout grows with the election timeout.
   const startGateway = async (nodeId, electionMs = 60_000) => {
     const { clusterId } = cluster.nodes.get(nodeId).member.options;
-    const options = { nodeId, secret, electionMs };
+    const options = { nodeId, secret, electionMs, openOwn: cluster.nodes.get(nodeId).openStream };
     const { ports } = await gatewayFor(t, endpointOf(nodeId), clusterId, options);
     return `127.0.0.1:${ports[0]}`;
   };

@@ -6,7 +6,7 @@ import { encodeResponse } from '../../../src/kvstore/records/response.ts';
 
 t.test("a watch's key retains only its own bytes", async (t) => {
   const key = Buffer.from('key');
-  const node = { limits: { requestBytesMax: 0 }, router: {} };
+  const node = { limits: { requestBytesMax: 0 }, channel: {} };
   const request = { key, range_end: key, start_revision: 0, filters: [] };
   const watch = new ServedWatch(node, { outbox: {} }, {}, 0n, request);
   t.strictSame(Buffer.from(watch.key.buffer), key);

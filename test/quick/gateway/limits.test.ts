@@ -189,8 +189,8 @@ t.test('too many pending lease renewals end the stream', async (t) => {
 
 t.test('too many requests queued behind a pending watch end the stream', async (t) => {
   const methods = new Methods(ADMIT_ALL, new CallMeters(createSystemClock()));
-  const router = { start: () => undefined, cancel: () => {}, nextWatchId: () => 1 };
-  const node = { router, limits: LIMITS } as unknown as NodeClient;
+  const channel = { start: () => undefined, cancel: () => {}, nextWatchId: () => 1 };
+  const node = { channel, limits: LIMITS } as unknown as NodeClient;
   const gate = new StartGate();
   gate.openAfter({ progress: (_, resolve) => resolve(1) });
   addWatch(methods, node, gate, new Set());

@@ -79,7 +79,7 @@ t.test('a range waits for a snapshot beyond its timeout', async (t) => {
 
 t.test('the timeout is 5 s and two election timeouts', async (t) => {
   const { node } = await start(t, { electionMs: 5_000 });
-  const started = t.capture(node.router, 'start');
+  const started = t.capture(node.channel, 'start');
   void node.request(RANGE, GATEWAY_CALLER);
   void node.requestLocal(RANGE);
   t.strictSame(

@@ -3,6 +3,7 @@
 import type { Duplex } from 'node:stream';
 import type { Test } from 'tap';
 import type { Client } from '../../../include/client.ts';
+import { parseEndpoint } from '../../../src/client/routing/endpoint.ts';
 import type { GatewayOptions } from '../../../src/gateway/gateway.ts';
 import type { Member } from '../../../src/node/member/member.ts';
 import type { NodeOptions } from '../../../src/node/node.ts';
@@ -42,15 +43,16 @@ export async function startInProcess(
   const client = clientOf(t, [endpoint]);
   const { clusterId } = member.options;
   let toldBytes = 0;
-  const openStream = (address: string, port: number): Duplex => {
-    const stream = openTcp(address, port);
+  const openOwn = (): Duplex => {
+    const { host, port } = parseEndpoint(endpoint);
+    const stream = openTcp(host, port);
     stream.on('data', (chunk: Buffer) => {
       toldBytes += chunk.length;
     });
     return stream;
   };
   const gateway = await gatewayFor(t, endpoint, clusterId, {
-    openStream,
+    openOwn,
     stateVersion: stateVersionMemory,
     ...limits,
   });

@@ -14,16 +14,15 @@ import {
 import { createSystemClock } from '../../../../src/base/clock.ts';
 import { createRandom } from '../../../../src/base/random.ts';
 import { connect } from '../../../../src/client/connect.ts';
+import { type Channel, openChannel } from '../../../../src/client/routing/channel.ts';
 import { gatewayCredentials } from '../../../../src/client/routing/credentials.ts';
 import { parseEndpoint } from '../../../../src/client/routing/endpoint.ts';
-import { Router } from '../../../../src/client/routing/router.ts';
 import { openTcp } from '../../../../src/rpc/connections/dial.ts';
 import {
   connectTo,
   type FakeNode,
   headerOf,
   type IncomingRequest,
-  redirectTo,
   type Script,
   serve,
   startFakeNode,
@@ -174,10 +173,9 @@ const PUT_OF_ANN: Request = {
   request: { type: FrameType.Put, body: putOf('', '', { key: KEY, value: KEY }) },
 };
 
-function openGatewayRouter(name: string, secret: Buffer): Router {
+function openGatewayChannel(name: string, secret: Buffer): Channel {
   const endpoint = parseEndpoint(name);
-  return new Router({
-    endpoints: [endpoint],
+  return openChannel(endpoint, {
     dialTimeoutMs: DIAL_TIMEOUT_MS,
     hasSessions: false,
     credentials: gatewayCredentials(endpoint, secret),
@@ -188,42 +186,11 @@ function openGatewayRouter(name: string, secret: Buffer): Router {
   });
 }
 
-function askFor(router: Router, request: Request): Promise<Reply> {
+function askFor(channel: Channel, request: Request): Promise<Reply> {
   return new Promise((resolve, reject) => {
-    router.start(request, undefined, 5_000, resolve, reject);
+    channel.start(request, undefined, 5_000, resolve, reject);
   });
 }
-
-t.test('a gateway gets the secret for the leader from its own node', async (t) => {
-  const ownSecret = Buffer.from('of the node');
-  const secret = Buffer.from('of the cluster');
-  const takes = (expected: Buffer) => (login: LoginRequest) =>
-    login.method === LoginMethod.Gateway && login.secret.equals(expected)
-      ? 0
-      : ErrorCode.AuthFailed;
-  const takesCluster = guarded(takes(secret));
-  const leader = await startFakeNode(1, (asked) => {
-    if (asked.request.type === FrameType.Login) return takesCluster(asked);
-    const isProven = leader.requests.some(({ type }) => type === FrameType.Login);
-    if (!isProven) return asked.reject(ErrorCode.UserEmpty);
-    asked.reply({ type: FrameType.Put, body: { ...headerOf(1), prevKv: undefined } });
-  });
-  // Authentication was enabled after the gateway had logged in.
-  const logIns = [guarded(takes(ownSecret)), guarded(takes(ownSecret), secret)];
-  const own = await startFakeNode(0, (asked) => {
-    if (asked.request.type !== FrameType.Login) return asked.redirect(redirectTo(leader));
-    (logIns.length > 1 ? logIns.shift() : logIns[0])?.(asked);
-  });
-  const router = openGatewayRouter(own.endpoint, ownSecret);
-  t.teardown(() => {
-    router.close();
-    return Promise.all([leader.close(), own.close()]);
-  });
-
-  const reply = await askFor(router, PUT_OF_ANN);
-  t.match(reply, { type: FrameType.Put, body: { nodeId: 1 } });
-  t.strictSame(leader.requests.at(-1), PUT_OF_ANN, 'the request names its principal');
-});
 
 t.test('an authenticated gateway does not retry an auth error of its principal', async (t) => {
   const takesAll = guarded(() => 0);
@@ -231,12 +198,12 @@ t.test('an authenticated gateway does not retry an auth error of its principal',
     if (asked.request.type === FrameType.Login) return takesAll(asked);
     asked.reject(ErrorCode.InvalidAuthToken);
   });
-  const router = openGatewayRouter(node.endpoint, Buffer.from('of the node'));
+  const channel = openGatewayChannel(node.endpoint, Buffer.from('of the node'));
   t.teardown(() => {
-    router.close();
+    channel.close();
     return node.close();
   });
-  await t.rejects(askFor(router, PUT_OF_ANN), { code: ErrorCode.InvalidAuthToken });
+  await t.rejects(askFor(channel, PUT_OF_ANN), { code: ErrorCode.InvalidAuthToken });
   const types = node.requests.map(({ type }) => type);
   t.strictSame(types, [FrameType.Login, FrameType.As]);
 });

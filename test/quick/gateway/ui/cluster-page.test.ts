@@ -19,16 +19,20 @@ t.test('a member is sampled by its activity, not by all its metrics', async (t) 
   t.teardown(() => node.close());
   const served = [];
   let sample = () => {};
-  const page = new ClusterPage({
-    ...node,
-    clock: { ...clock, every: (_, run) => (sample = run) },
-    requestLocal: (request) => node.requestLocal(request),
-    requestAt: async (place, request) => {
-      const reply = await node.requestAt(place, request, 60_000);
-      served.push(request.type);
-      return reply;
+  const page = new ClusterPage(
+    {
+      ...node,
+      clock: { ...clock, every: (_, run) => (sample = run) },
+      requestLocal: (request) => node.requestLocal(request),
     },
-  });
+    {
+      request: async (_place, request) => {
+        const reply = await node.requestLocal(request, 60_000);
+        served.push(request.type);
+        return reply;
+      },
+    },
+  );
   for (const count of [1, 2]) {
     await client.put(`key ${count}`, '');
     sample();

@@ -56,7 +56,7 @@ t.test(
     t.teardown(() => gateway.close());
     const send = (type, body) =>
       new Promise((resolve, reject) =>
-        gateway.router.start({ type, body }, undefined, 30_000, resolve, reject),
+        gateway.channel.start({ type, body }, undefined, 30_000, resolve, reject),
       );
     const put = () => send(FrameType.Put, putOf('key', 'value'));
     const get = (serializable) => send(FrameType.Range, { ...rangeOf('key'), serializable });
