@@ -204,6 +204,8 @@ function memberView(
     alarms: listAlarms(status)
       .filter(({ nodeId }) => nodeId === status.nodeId)
       .map(({ kind }) => ALARM_KIND_NAMES[kind]),
+    ...(status.isCopy && { readOnly: 'copy' }),
+    ...(status.isFenced && { readOnly: 'fence' }),
     ...(work === undefined ? {} : { work, requests }),
   };
 }
