@@ -13,8 +13,7 @@ import type { Target } from '../target/target.ts';
 import { Claims, type Comparison, compareWithLog } from './claims.ts';
 import { TimelineWriter } from './timeline-writer.ts';
 
-const NO_INCARNATION =
-  'backups wait until every member runs kvorum 0.3 or later and no downgrade is in progress';
+const NO_INCARNATION = "backups wait until the leader has recorded the cluster's identity";
 
 const DIVERGED =
   'the log does not continue the timeline: the data was rolled back, or a copy of the cluster ' +

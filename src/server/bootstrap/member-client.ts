@@ -12,7 +12,7 @@ import {
   type MemberRequests,
 } from '../../../include/client.ts';
 import { NO_LOG } from '../../../include/log.ts';
-import { type AsRequest, FrameType, LoginMethod } from '../../../include/rpc.ts';
+import { type AsRequest, LoginMethod } from '../../../include/rpc.ts';
 import type { TlsNodeSettings } from '../../../include/tls.ts';
 import { createSystemClock } from '../../base/clock.ts';
 import { parseMemberUrls } from '../../base/member-urls.ts';
@@ -60,11 +60,7 @@ export type OwnNode = MemberCredentials & {
 };
 
 /** The requests that a server makes about its own membership, and to enable authentication. */
-export type MembershipClient = MemberRequests &
-  AuthRequests &
-  Pick<Client, 'close'> & {
-    readonly clusterVersion: () => Promise<number>;
-  };
+export type MembershipClient = MemberRequests & AuthRequests & Pick<Client, 'close'>;
 
 /** Makes a client that does not log in. @throws KvorumError BadEndpoint, BadCredentials */
 export function connectAsMember(options: ClientOptions, { tls }: MemberCredentials): Client {
@@ -148,12 +144,10 @@ function connectWith(
   const send = createSendRequest(channel, MEMBER_REQUEST_TIMEOUT_MS, (request) =>
     internalRequest(credentials, request as AsRequest['request']),
   );
-  const clusterVersion = async (): Promise<number> =>
-    (await send({}, () => ({ type: FrameType.Status }))).clusterVersion;
   const close = async (): Promise<void> => {
     channel.close();
     dialer.close();
   };
   environment?.onOpened(close);
-  return { ...memberRequests(send), ...authRequests(send), clusterVersion, close };
+  return { ...memberRequests(send), ...authRequests(send), close };
 }
