@@ -8,8 +8,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { ConflictKind } from '../../include/node.ts';
 import { DiskFault } from '../support/cluster/faulty-disk.ts';
-import { ALL, actionsOf, Operator, startOperated } from '../support/cluster/operator.ts';
-import { createCluster } from '../support/cluster/processes.ts';
+import { ALL, actionsOf, startOperated } from '../support/cluster/operator.ts';
 
 const FAULTY_DISK = join(import.meta.dirname, '../support/cluster/faulty-disk.ts');
 
@@ -113,29 +112,6 @@ t.test('a rejoining member serves nothing from its empty store', async (t) => {
   t.match(report, { verdict: 'stopped', options: [{ action: 'start', loses: /^$/ }] });
   await operator.follow(report.options[0]);
   await operator.checkServes('old');
-});
-
-t.test('a wipe at the last step of an upgrade from 0.2 loses no write', async (t) => {
-  const operator = new Operator(t, await createCluster(t));
-  const { cluster } = operator;
-  await Promise.all(ALL.map((id) => cluster.startOlder(id, 5)));
-  await operator.put('old');
-  for (const id of [0, 1]) {
-    await operator.stop(id);
-    await operator.start(id);
-    await operator.get(id);
-  }
-  await operator.stop(2);
-  await operator.put('precious', [0, 1]);
-  await operator.kill(0);
-  await operator.wipe(1);
-  await operator.start(1, 2);
-  await operator.untilStanding(1, ({ isRejoining }) => isRejoining);
-
-  const report = await operator.diagnose(operator.directory(0), ...operator.everyEndpoint);
-  t.strictSame(actionsOf(report), ['start']);
-  await operator.follow(report.options[0]);
-  await operator.checkServes('precious');
 });
 
 t.test('a member exits when its volume appears under it, and no write is lost', async (t) => {

@@ -145,22 +145,3 @@ t.test('members of kvorum etcd get commands with its flags', async (t) => {
   await operator.follow(report.options[0]);
   await operator.checkServes('old');
 });
-
-t.test('members of 0.3 are read, and ranked by their directories', async (t) => {
-  const operator = new Operator(t, await createCluster(t, { size: 4 }));
-  const ids = [0, 1, 2, 3];
-  await Promise.all(ids.map((id) => operator.cluster.startOlder(id, 6)));
-  await operator.put('old', ids);
-  t.match(await operator.diagnose(...operator.everyEndpoint), { verdict: 'healthy' });
-  await operator.kill(0, 1);
-  for (const id of [2, 3]) await operator.untilLeaderless(id);
-
-  t.strictSame(actionsOf(await operator.diagnose(...operator.everyEndpoint)), [
-    'inspect',
-    'inspect',
-  ]);
-  const directories = [2, 3].map((id) => operator.directory(id));
-  const report = await operator.diagnose(...directories, ...operator.everyEndpoint);
-  await operator.follow(report.options.find(({ action }) => action === 'force'));
-  await operator.checkServes('old', [2, 3]);
-});

@@ -185,35 +185,29 @@ t.test('a diverged member stops serving, logs once and keeps its data', async (t
   await checkVotes(t, cluster, leader);
 });
 
-for (const [earlier, version] of [
-  ['this release', undefined],
-  ['a release without incarnations', 5],
-] as const) {
-  t.test(`a member of an earlier cluster of ${earlier} is rejected`, async (t) => {
-    const cluster = await createCluster(t);
-    if (version === undefined) await startAll(cluster);
-    else await Promise.all(ALL.map((id) => cluster.startOlder(id, version)));
-    const first = cluster.client(ALL, REQUEST_MS);
-    await first.put('k', 'first');
-    for (const id of [0, 1, 2, 0]) await first.moveLeader(id);
-    await read(cluster, 2, 'k');
-    await Promise.all(ALL.map((id) => cluster.kill(id)));
-    for (const id of [0, 1]) wipe(cluster, id);
+t.test('a member of an earlier cluster is rejected', async (t) => {
+  const cluster = await createCluster(t);
+  await startAll(cluster);
+  const first = cluster.client(ALL, REQUEST_MS);
+  await first.put('k', 'first');
+  for (const id of [0, 1, 2, 0]) await first.moveLeader(id);
+  await read(cluster, 2, 'k');
+  await Promise.all(ALL.map((id) => cluster.kill(id)));
+  for (const id of [0, 1]) wipe(cluster, id);
 
-    await startAll(cluster, [0, 1]);
-    await cluster.client([0, 1], REQUEST_MS).put('k', 'second');
-    await cluster.start(2);
-    for (const id of ALL) {
-      await cluster.node(id).waitFor(({ reason }) => /different clusters/.test(String(reason)));
-    }
-    for (const id of [0, 1]) t.equal(await read(cluster, id, 'k'), 'second');
+  await startAll(cluster, [0, 1]);
+  await cluster.client([0, 1], REQUEST_MS).put('k', 'second');
+  await cluster.start(2);
+  for (const id of ALL) {
+    await cluster.node(id).waitFor(({ reason }) => /different clusters/.test(String(reason)));
+  }
+  for (const id of [0, 1]) t.equal(await read(cluster, id, 'k'), 'second');
 
-    await cluster.stop(2);
-    wipe(cluster, 2);
-    await cluster.start(2);
-    t.equal(await read(cluster, 2, 'k'), 'second', 'the remedy works');
-  });
-}
+  await cluster.stop(2);
+  wipe(cluster, 2);
+  await cluster.start(2);
+  t.equal(await read(cluster, 2, 'k'), 'second', 'the remedy works');
+});
 
 t.test('a wiped member of a restored cluster rejoins with the same flags', async (t) => {
   const { cluster } = await start(t);

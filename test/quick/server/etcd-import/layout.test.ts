@@ -1,6 +1,6 @@
 /** A server finds its files in each layout, and never ignores a removed or replaced member/. */
 
-import { mkdirSync, readdirSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import t, { type Test } from 'tap';
 import { NO_LOG } from '../../../../include/log.ts';
