@@ -54,10 +54,6 @@ export type Deletions = {
   readonly count: () => number;
   /** Returns true if the deletion with this revision is in progress. */
   readonly has: (revision: number) => boolean;
-  /**
-   * Returns true if a deletion in progress shares its revision with a transaction's other writes.
-   */
-  readonly sharesRevision: () => boolean;
   /** Returns true if a write to these keys must wait for a deletion. */
   readonly touches: (keys: { readonly key: Buffer; readonly rangeEnd: Buffer }) => boolean;
   /** Returns true if granting, revoking or expiring this lease must wait for a deletion. */

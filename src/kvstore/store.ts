@@ -161,9 +161,9 @@ function stamp(state: StoreState, timeMs: number): void {
 }
 
 function expireHolds(state: StoreState, nowMs: number, quotaBytes: number): void {
-  const { holds, compactRevision, map, alarms, isDowngrading } = state;
-  // An alarm may be waiting for free space, and an earlier release for a swept store.
-  const allowedBytes = alarms.length > 0 || isDowngrading ? 0 : quotaBytes;
+  const { holds, compactRevision, map, alarms } = state;
+  // An alarm may be waiting for free space.
+  const allowedBytes = alarms.length > 0 ? 0 : quotaBytes;
   holds.expire(nowMs, compactRevision, () => map.size().dbSizeInUseBytes, allowedBytes);
 }
 
@@ -171,7 +171,6 @@ function deletionOperations(store: OpenStore): Store['deletions'] {
   return {
     count: () => store.state.deletions.length + Number(store.v2.isRemoving()),
     has: (revision) => store.state.deletions.some(({ main }) => main === revision),
-    sharesRevision: () => store.state.deletions.some(({ sharesRevision }) => sharesRevision),
     touches: (keys) => touches(store.state, keys),
     touchesLease: (id) => touchesLease(store.state, id),
     hasCachedResponse: (sessionHeader) => hasCachedResponse(store.state, sessionHeader),

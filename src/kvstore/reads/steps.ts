@@ -111,7 +111,7 @@ function stepVisits({ limits, map }: StoreState): number {
 
 /**
  * Returns the cost of visiting or deleting a key, in visits. Long keys cost more. All members must
- * agree on it, including older ones that support only short keys.
+ * agree on it, also when they replay entries from before long keys existed.
  */
 export function visitsOf({ length }: Buffer): number {
   return length <= OLD_KEY_BYTES_MAX ? 1 : Math.ceil(length / LONG_VISIT_BYTES);

@@ -1,7 +1,4 @@
-/**
- * Adds quotas, their counters and rate limits to a hash. Without any, the hash is unchanged, so
- * members of older releases agree with it.
- */
+/** Adds quotas, their counters and rate limits to a hash. Without any, the hash is unchanged. */
 
 import { crc32 } from 'node:zlib';
 import type { HashResult } from '../../../include/kvstore.ts';

@@ -31,7 +31,7 @@ import {
   REPAIR_RETRY_MS,
   Role,
 } from '../../../include/node.ts';
-import { FrameType, supports } from '../../../include/rpc.ts';
+import { FrameType } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { Store } from '../../kvstore/store.ts';
@@ -50,7 +50,7 @@ export type RepairOptions = {
   readonly clock: Pick<Clock, 'nowMs'>;
   readonly log: Log;
   readonly metrics: NodeMetrics;
-  readonly transport: Pick<Transport, 'peers' | 'sendSnapshot' | 'versionOf'>;
+  readonly transport: Pick<Transport, 'peers' | 'sendSnapshot'>;
   readonly proposer: Pick<Proposer, 'propose'>;
   readonly check: Pick<HashCheck, 'request'>;
   /** Returns the raised alarms, including those known only to this member. */
@@ -191,13 +191,12 @@ export class Repair {
     return new Set(raised.map(({ nodeId }) => nodeId));
   }
 
-  /** Returns whether a peer is online, supports repair and is not already receiving a snapshot. */
+  /** Returns whether a peer is online and is not already receiving a snapshot. */
   #canRepair(id: NodeId): boolean {
-    const { raft, transport } = this.#options;
+    const { raft } = this.#options;
     const progress = raft.progress.get(id);
     if (id === raft.id || progress === undefined || !this.#isOnline(id)) return false;
-    if (progress.state === ProgressState.Snapshot) return false;
-    return supports(transport.versionOf(id), 'repair');
+    return progress.state !== ProgressState.Snapshot;
   }
 
   #isOnline(id: NodeId): boolean {

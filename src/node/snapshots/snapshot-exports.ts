@@ -16,7 +16,6 @@ import {
   SNAPSHOT_QUEUED_BYTES,
   SNAPSHOT_STREAMS_MAX,
   type SnapshotTotals,
-  supports,
 } from '../../../include/rpc.ts';
 import { type Clock, sleep } from '../../base/clock.ts';
 import type { Store } from '../../kvstore/store.ts';
@@ -130,16 +129,10 @@ export class SnapshotExports {
     }
   }
 
-  /**
-   * Returns a promise to wait for while the state cannot be exported. The watches of an older
-   * member would miss events if it received the deletions of a transaction half done. A
-   * half-removed v2 directory is never exported.
-   */
+  /** Returns a promise to wait for while a v2 directory is being removed. */
   #awaitDeletions(): Promise<void> | undefined {
     const { store, clock, isOpen } = this.#options;
-    const hasOlderMembers = !supports(store.clusterVersion(), 'shared-deletions');
-    const isTxnHalfDone = hasOlderMembers && store.deletions.sharesRevision();
-    if (store.isHalted() || !(isTxnHalfDone || store.v2.isRemoving())) return undefined;
+    if (store.isHalted() || !store.v2.isRemoving()) return undefined;
     return new Promise<void>((resolve, reject) => {
       clock.after(DELETION_PAUSE_MS, () => (isOpen() ? resolve() : reject(storeClosed())));
     });

@@ -125,7 +125,7 @@ t.test('the deletions of a transaction continue after a restart', async (t) => {
   await first.flush();
   home.crash();
   const second = await openStore(home, STEPPED);
-  t.ok(second.deletions.sharesRevision());
+  t.equal(second.deletions.count(), 3);
   t.equal(second.hash(), atOnce.hash());
   await second.close();
 });

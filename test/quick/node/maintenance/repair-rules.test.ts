@@ -29,7 +29,6 @@ function ward(voters: readonly NodeId[], more: Partial<Configuration> = {}) {
     role: Role.Leader as Role,
     corrupt: new Set<NodeId>(),
     offline: new Set<NodeId>(),
-    version: 3,
     asked: 0,
     sent: [] as { readonly to: NodeId; readonly done: OnSnapshotDone }[],
     proposed: [] as LoggedCommand[],
@@ -56,7 +55,6 @@ function ward(voters: readonly NodeId[], more: Partial<Configuration> = {}) {
     transport: {
       peers: () => ids.filter((id) => id !== 0).map(peer),
       sendSnapshot: (to, done) => state.sent.push({ to, done }),
-      versionOf: () => state.version,
     },
     proposer: { propose: (command) => state.proposed.push(command) > 0 },
     check: {
@@ -166,7 +164,7 @@ t.test('no member is repaired without a healthy online majority', async (t) => {
 });
 
 t.test(
-  'only a leader repairs, and not an older member or one that is receiving a snapshot',
+  'only a leader repairs, and not a member that is receiving a snapshot',
   async (t) => {
     const follower = ward([0, 1, 2]);
     follower.state.corrupt.add(1);
@@ -175,14 +173,6 @@ t.test(
     follower.agree();
     follower.pass(1_000);
     t.equal(follower.state.sent.length, 0);
-
-    const older = ward([0, 1, 2]);
-    older.state.corrupt.add(1);
-    older.state.version = 2;
-    older.pass(1_000);
-    older.agree();
-    older.pass(1_000);
-    t.equal(older.state.sent.length, 0);
 
     const behind = ward([0, 1, 2]);
     behind.state.corrupt.add(1);

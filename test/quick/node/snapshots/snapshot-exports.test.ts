@@ -18,7 +18,6 @@ import {
 } from '../../../../src/node/snapshots/snapshot-views.ts';
 import { createMemoryLocation } from '../../../../src/sim/disk/memory-base.ts';
 import { account } from '../../../support/kvstore/entries.ts';
-import { delOp, putOf, putOp, txnOf } from '../../../support/kvstore/store-requests.ts';
 import { treeDelete, treePut } from '../../../support/kvstore/v2/tree-requests.ts';
 import { clientOf } from '../../../support/node/admit/auth-fixture.ts';
 import { LoneMember } from '../../../support/node/lone-member.ts';
@@ -288,37 +287,6 @@ t.test('a member aborts a stalled snapshot, and its file stops growing', async (
   const abortedBytes = member.store.size().dbSizeBytes;
   for (let round = 0; round < 12; round += 1) await overwrite();
   t.ok((await overwrite()) < abortedBytes + quotaBytes);
-});
-
-t.test('with members of 0.2, a snapshot waits for the deletions of a transaction', async (t) => {
-  for (const version of [5, 6]) {
-    const clock = new ManualClock();
-    const store = await openStore(createMemoryLocation(), {
-      ...STORE_LIMITS,
-      deleteAtOnceKeysMax: 0,
-    });
-    store.raiseClusterVersion(version);
-    store.put(putOf('k', 'v'));
-    store.txn(txnOf([], [putOp('a'), delOp('k', 'l')]));
-    account(store);
-    const exports = new SnapshotExports({
-      ...{
-        store,
-        clock,
-        pressure,
-        throttle: new Throttle(clock, () => 0),
-        metrics: new NodeMetrics(),
-      },
-      ...{ quotaBytes: QUOTA_BYTES, isOpen: () => true, onFatal: () => t.fail('fatal') },
-    });
-    const opening = exports.open(PEER_SNAPSHOT_LIMITS);
-    const isOpened = await Promise.race([opening.then(() => true), nextTick().then(() => false)]);
-    t.equal(isOpened, version === 6);
-    while (store.deletions.step());
-    clock.advance(1_000);
-    (await opening).close();
-    await store.close();
-  }
 });
 
 t.test('a snapshot waits for the removal of a v2 directory', async (t) => {
