@@ -71,6 +71,12 @@ export type ScanBounds = {
 /** Size of the reused buffer for borrowed values. A value above a quarter of it gets its own. */
 export const BORROW_BUFFER_BYTES: number = 1024 * 1024;
 
+/** What waits for a fetch from disk, most urgent first. Scan is a pass or the rest of a list. */
+export const FetchFor = { Write: 0, Read: 1, Scan: 2 } as const;
+
+/** One of FetchFor. */
+export type FetchFor = (typeof FetchFor)[keyof typeof FetchFor];
+
 /** The position of a scrub (a check of all data on disk): a table and a key in it. */
 export type ScrubPosition = { readonly table: Table; readonly from: Buffer };
 
@@ -139,11 +145,8 @@ export type ByteMap = {
     bounds: ScanBounds,
     bytesMax: number,
   ) => Promise<Buffer | undefined>;
-  /**
-   * Reads the pages of these keys from disk on other threads. Never rejects.
-   * @param isBulk whether other prefetches may go first
-   */
-  readonly prefetch: (table: Table, keys: readonly Buffer[], isBulk?: boolean) => Promise<void>;
+  /** Reads the pages of these keys from disk on other threads. Never rejects. */
+  readonly prefetch: (table: Table, keys: readonly Buffer[], purpose: FetchFor) => Promise<void>;
   /** Returns false once `close` has been called. */
   readonly isOpen: () => boolean;
   /** Returns whether recent lookups had to wait for the disk. */

@@ -3,7 +3,7 @@
  * finds its keys in the pages that the previous stage fetched. Prefetching changes no result.
  */
 
-import { type ByteMap, type RangeRequest, Table } from '../../include/kvstore.ts';
+import { type ByteMap, FetchFor, type RangeRequest, Table } from '../../include/kvstore.ts';
 import { unlessCorrupt } from './halt-on-corruption.ts';
 import { ALL_PAIRS } from './map/pair-cursor.ts';
 import { boundsOf, isSingleKey } from './reads/key-range.ts';
@@ -28,7 +28,7 @@ export async function runStages({ map }: StoreState, stages: Stages): Promise<vo
 
 /** Reads the first keys of ranges, and their current values. */
 export function* readStages({ map }: StoreState, ranges: readonly RangeRequest[]): Stages {
-  yield [Table.Keys, ranges.map(({ key }) => key)];
+  yield [Table.Keys, ranges.map(({ key }) => key), FetchFor.Read];
   const heads: Buffer[] = [];
   for (const range of ranges) {
     if (range.keysOnly || range.countOnly) continue;
@@ -39,17 +39,17 @@ export function* readStages({ map }: StoreState, ranges: readonly RangeRequest[]
       if (record !== undefined) add(record);
     } else map.scan(Table.Keys, boundsOf(range), (_key, record) => add(record));
   }
-  yield [Table.Revisions, heads];
+  yield [Table.Revisions, heads, FetchFor.Read];
 }
 
 /** Reads leases, the lists of their keys, and those keys. */
 export function* leaseStages(state: StoreState, ids: readonly bigint[]): Stages {
   const leases = ids.map((id) => Buffer.from(leaseKey(state, id)));
-  yield [Table.Leases, leases];
-  yield [Table.LeaseKeys, leases];
+  yield [Table.Leases, leases, FetchFor.Write];
+  yield [Table.LeaseKeys, leases, FetchFor.Write];
   const keys: Buffer[] = [];
   for (const id of ids) {
     scanLeaseKeys(state, id, ALL_PAIRS, (key) => keys.push(Buffer.from(key)) < RECORDS_MAX);
   }
-  yield [Table.Keys, keys];
+  yield [Table.Keys, keys, FetchFor.Write];
 }

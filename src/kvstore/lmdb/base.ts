@@ -36,9 +36,9 @@ import type { SharedRecords } from '../map/slabs.ts';
 import { checkMapGrowth } from './address-space.ts';
 import { CHECKSUM_BYTES, CorruptionTracker } from './checksum.ts';
 import { fetchPages } from './fetch-pages.ts';
+import { queueKeys } from './fetch-queue.ts';
 import { checkSameFile, identifyFile } from './file-identity.ts';
 import { Gaps } from './gaps.ts';
-import { onIoThread } from './io-threads.ts';
 import { PageFaults } from './page-faults.ts';
 import { META_PAGES } from './pages.ts';
 import { type FullDiskRetry, reserve, transactionBytesMax } from './preallocate.ts';
@@ -49,9 +49,6 @@ import { LmdbWriter } from './writer.ts';
 
 /** Keys skipped by the first probe of a count. For a shorter range, that probe is wasted. */
 const COUNT_PROBE_KEYS_MIN = 64;
-
-/** Keys that one I/O thread looks up at a time. */
-const PREFETCH_KEYS_MAX = 64;
 
 /**
  * LMDB error codes (lmdb.h) that mean corrupt pages during a write: page not found, corrupted, not
@@ -149,14 +146,9 @@ class LmdbBase implements LmdbFileBase {
   readonly readAhead: MapBase['readAhead'] = (table, bounds, bytesMax) =>
     fetchPages(this.#path, TREE_NAMES.get(table)!, bounds, bytesMax);
 
-  readonly prefetch: MapBase['prefetch'] = async (table, keys, isBulk = false) => {
+  readonly prefetch: MapBase['prefetch'] = async (table, keys, purpose) => {
     const tree = this.#file.trees[table]!;
-    const reads: Promise<void>[] = [];
-    for (let start = 0; start < keys.length; start += PREFETCH_KEYS_MAX) {
-      const part = keys.slice(start, start + PREFETCH_KEYS_MAX);
-      reads.push(onIoThread(() => tree.prefetch(part), isBulk));
-    }
-    const prefetching = Promise.all(reads);
+    const prefetching = queueKeys(purpose, keys, (batch) => tree.prefetch(batch));
     this.#prefetches.add(prefetching);
     await prefetching;
     this.#prefetches.delete(prefetching);

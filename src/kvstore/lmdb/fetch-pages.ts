@@ -10,9 +10,9 @@
  */
 
 import { type FileHandle, open } from 'node:fs/promises';
-import type { ScanBounds } from '../../../include/kvstore.ts';
+import { FetchFor, type ScanBounds } from '../../../include/kvstore.ts';
 import { Spare } from '../../base/spare-memory.ts';
-import { onIoThread } from './io-threads.ts';
+import { queueRead } from './fetch-queue.ts';
 import {
   CorruptPageError,
   LOWER_OFFSET,
@@ -146,7 +146,8 @@ class Fetch {
     this.#lastReads = merge(extents, this.#pageBytes);
     const reads = this.#lastReads.map((extent) => {
       const buffers = this.#buffersOf(extent, targets);
-      return onIoThread(() => this.#file.readv(buffers, extent.first * this.#pageBytes), true);
+      const offset = extent.first * this.#pageBytes;
+      return queueRead(FetchFor.Scan, () => this.#file.readv(buffers, offset));
     });
     // Wait for all, even if one fails: the file must stay open for them.
     await Promise.allSettled(reads);

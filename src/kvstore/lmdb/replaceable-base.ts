@@ -83,8 +83,8 @@ export class ReplaceableBase implements MapBase {
     this.#file.base.countSome(table, bounds, countMax);
   readonly readAhead: MapBase['readAhead'] = (table, bounds, bytesMax) =>
     this.#file.base.readAhead(table, bounds, bytesMax);
-  readonly prefetch: MapBase['prefetch'] = (table, keys, isBulk) =>
-    this.#file.base.prefetch(table, keys, isBulk);
+  readonly prefetch: MapBase['prefetch'] = (table, keys, purpose) =>
+    this.#file.base.prefetch(table, keys, purpose);
   readonly isReadingFromDisk = (): boolean => this.#file.base.isReadingFromDisk();
   readonly refresh: MapBase['refresh'] = () => this.#file.base.refresh();
   readonly size: MapBase['size'] = () => this.#file.base.size();

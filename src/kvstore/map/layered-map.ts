@@ -56,11 +56,11 @@ export function createLayeredMap(base: MapBase): ByteMap {
     count: (table, bounds) => map.countSome(table, bounds, Number.POSITIVE_INFINITY).count,
     countSome: (table, bounds, countMax) => map.countSome(table, bounds, countMax),
     readAhead: (table, bounds, bytesMax) => base.readAhead(table, bounds, bytesMax),
-    prefetch: (table, keys, isBulk) =>
+    prefetch: (table, keys, purpose) =>
       base.prefetch(
         table,
         keys.filter((key) => key.length > 0 && !isLong(key)),
-        isBulk,
+        purpose,
       ),
     isReadingFromDisk: () => base.isReadingFromDisk(),
     unflushedBytes: () => map.unflushedBytes,

@@ -3,7 +3,7 @@
  * revisions, so in a store that is not in memory, each costs a disk read of its own.
  */
 
-import { type ScanBounds, Table } from '../../../include/kvstore.ts';
+import { FetchFor, type ScanBounds, Table } from '../../../include/kvstore.ts';
 import { headKey } from '../records/key.ts';
 import { isWithin } from './live-keys.ts';
 import type { PairList } from './pair-list.ts';
@@ -41,7 +41,7 @@ export function valuesAhead(
         return keys.push(key) < countMax;
       };
       map.scan(Table.Keys, rest, add, add);
-      yield* yieldFor(budget, map.prefetch(Table.Revisions, heads, true));
+      yield* yieldFor(budget, map.prefetch(Table.Revisions, heads, FetchFor.Scan));
     }
     // A list at an old revision also visits deleted keys, whose values are not fetched.
     const visits = Math.max(COLD_VISITS_MAX, PAIR_VISITS * keys.length);

@@ -22,10 +22,7 @@ export const PREFETCH_ENTRIES = 16;
 /** Keys at which a read takes no further entry. A transaction can have thousands to decode. */
 export const PREFETCH_KEYS = 256;
 
-/**
- * Concurrent reads. Node.js has four I/O threads, and the WAL needs one of them. While a compaction
- * or a large flush uses the fourth, a WAL write waits for the shortest of these reads.
- */
+/** Concurrent reads. That many keep the store's I/O threads busy. */
 export const PREFETCHES_MAX = 3;
 
 /** Entries read ahead of the next one to apply. Pages read much earlier could be evicted again. */

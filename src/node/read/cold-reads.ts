@@ -2,8 +2,8 @@
  * Holds range reads while another thread fetches their pages, if the store reports disk reads.
  * Otherwise each would block the event loop for a few of them. Serving a read later is always safe.
  *
- * Limits: one batch at a time, so that the WAL keeps an I/O thread. Beyond HELD_MAX reads, or after
- * WAIT_MS for one batch, reads are served without their pages.
+ * Limits: one batch at a time, because pages that are fetched much earlier could be evicted again.
+ * Beyond HELD_MAX reads, or after WAIT_MS for one batch, reads are served without their pages.
  */
 
 import type { RangeRequest, Store } from '../../../include/kvstore.ts';

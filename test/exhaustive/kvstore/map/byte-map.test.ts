@@ -4,7 +4,7 @@
  */
 
 import t from 'tap';
-import { BORROW_BUFFER_BYTES, Table } from '../../../../include/kvstore.ts';
+import { BORROW_BUFFER_BYTES, FetchFor, Table } from '../../../../include/kvstore.ts';
 import { createRandom, type Random } from '../../../../src/base/random.ts';
 import { ALL_PAIRS } from '../../../../src/kvstore/map/pair-cursor.ts';
 import { HOMES } from '../../../support/kvstore/map/map-homes.ts';
@@ -103,7 +103,7 @@ for (const home of HOMES) {
     map.put(Table.Keys, Buffer.from('a'), Buffer.from('1'));
     await map.flush();
     const keys = [0, 1, 2, 511, 512, 1_978, 1_979, 100_000].map((size) => Buffer.alloc(size, 'a'));
-    await t.resolves(Promise.all([map.prefetch(Table.Keys, keys), map.close()]));
+    await t.resolves(Promise.all([map.prefetch(Table.Keys, keys, FetchFor.Read), map.close()]));
   });
 
   t.test(`${home.name}: read-ahead returns the first key that it did not fetch`, async (t) => {

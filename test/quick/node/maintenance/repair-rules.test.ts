@@ -163,26 +163,23 @@ t.test('no member is repaired without a healthy online majority', async (t) => {
   }
 });
 
-t.test(
-  'only a leader repairs, and not a member that is receiving a snapshot',
-  async (t) => {
-    const follower = ward([0, 1, 2]);
-    follower.state.corrupt.add(1);
-    follower.state.role = Role.Follower;
-    follower.pass(1_000);
-    follower.agree();
-    follower.pass(1_000);
-    t.equal(follower.state.sent.length, 0);
+t.test('only a leader repairs, and not a member that is receiving a snapshot', async (t) => {
+  const follower = ward([0, 1, 2]);
+  follower.state.corrupt.add(1);
+  follower.state.role = Role.Follower;
+  follower.pass(1_000);
+  follower.agree();
+  follower.pass(1_000);
+  t.equal(follower.state.sent.length, 0);
 
-    const behind = ward([0, 1, 2]);
-    behind.state.corrupt.add(1);
-    behind.progress.get(1)!.state = ProgressState.Snapshot;
-    behind.pass(1_000);
-    behind.agree();
-    behind.pass(1_000);
-    t.equal(behind.state.sent.length, 0);
-  },
-);
+  const behind = ward([0, 1, 2]);
+  behind.state.corrupt.add(1);
+  behind.progress.get(1)!.state = ProgressState.Snapshot;
+  behind.pass(1_000);
+  behind.agree();
+  behind.pass(1_000);
+  t.equal(behind.state.sent.length, 0);
+});
 
 t.test(
   'a repair snapshot is resent if it fails, does not help, or the member reconnects',

@@ -1,7 +1,7 @@
 /** While the store reads from disk, other threads fetch the pages of reads and of ending leases. */
 
 import t from 'tap';
-import { Table } from '../../../../include/kvstore.ts';
+import { FetchFor, Table } from '../../../../include/kvstore.ts';
 import { ErrorCode, FrameType } from '../../../../include/rpc.ts';
 import { openStore } from '../../../../src/kvstore/store.ts';
 import { createMemoryLocation } from '../../../../src/sim/disk/memory-base.ts';
@@ -12,8 +12,9 @@ import { nextTick } from '../../../support/wait.ts';
 const GET = { type: FrameType.Range, body: { ...rangeOf('a'), serializable: true } };
 
 async function start(t) {
-  const disk = { tables: [], read: async () => {} };
-  const prefetch = (table, keys) => {
+  const disk = { tables: [], purposes: [], read: async () => {} };
+  const prefetch = (table, keys, purpose) => {
+    disk.purposes.push(purpose);
     disk.tables.push(...keys.map(() => table));
     return disk.read();
   };
@@ -22,6 +23,7 @@ async function start(t) {
   await lone.write({ type: FrameType.LeaseGrant, body: { id: 1n, ttlSeconds: 600 } });
   await lone.write({ type: FrameType.Put, body: { ...putOf('a', 'v'), lease: 1n } });
   disk.tables.length = 0;
+  disk.purposes.length = 0;
   return { lone, disk };
 }
 
@@ -31,6 +33,15 @@ t.test('a read and a revoke fetch their pages first', async (t) => {
   t.strictSame(disk.tables.splice(0), [Table.Keys, Table.Revisions]);
   await lone.write({ type: FrameType.LeaseRevoke, body: { id: 1n } });
   t.strictSame(disk.tables, [Table.Leases, Table.LeaseKeys, Table.Keys]);
+});
+
+t.test('the lookups of puts and revokes are more urgent than those of reads', async (t) => {
+  const { lone, disk } = await start(t);
+  await lone.read(GET);
+  t.strictSame(disk.purposes.splice(0), [FetchFor.Read, FetchFor.Read]);
+  await lone.write({ type: FrameType.Put, body: putOf('b', 'v') });
+  await lone.write({ type: FrameType.LeaseRevoke, body: { id: 1n } });
+  t.strictSame(disk.purposes, Array(4).fill(FetchFor.Write));
 });
 
 t.test('a read is served if its pages never arrive, and fails if the member stops', async (t) => {
