@@ -100,7 +100,7 @@ export class MemberMaintenance {
       compactRevision: () => store.compactRevision(),
       isLeader: () => raft.role === Role.Leader,
       compact: (revision) =>
-        !store.copy.isFollowing() &&
+        !store.copy.isReadOnly() &&
         !store.copy.isDemotable() &&
         proposer.propose({ type: FrameType.Compact, body: { revision, physical: false } }),
     });
