@@ -23,13 +23,13 @@ import {
   Table,
 } from '../../include/kvstore.ts';
 import type { LogIndex } from '../../include/node.ts';
-import { supports } from '../../include/rpc.ts';
 import { assert } from '../base/assert.ts';
 import { createAuth } from './auth/store-auth.ts';
 import { Halt } from './halt-on-corruption.ts';
 import { ReadAhead } from './map/read-ahead.ts';
 import { leaseStages, readStages, runStages } from './prefetch.ts';
 import { countLeasesWithin } from './reads/lease-batch.ts';
+import { hasRule } from './records/replay-rules.ts';
 import { hashState } from './snapshots/hash.ts';
 import { SnapshotImport } from './snapshots/import.ts';
 import { INDEX_TABLES, SnapshotStream } from './snapshots/stream.ts';
@@ -157,7 +157,7 @@ export async function openStore(location: StoreLocation, limits = STORE_LIMITS):
 
 function stamp(state: StoreState, timeMs: number): void {
   const { clusterVersion, revision } = state;
-  if (supports(clusterVersion, 'stamps')) addStamp(state, { revision, timeMs });
+  if (hasRule(clusterVersion, 'stamps')) addStamp(state, { revision, timeMs });
   if (state.isSkipPending) skipRevisions(state, timeMs);
 }
 
