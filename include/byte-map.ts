@@ -3,7 +3,7 @@
  * include/kvstore.ts.
  */
 
-import type { PassProgress } from './progress.ts';
+import type { PassPosition } from './progress.ts';
 import type { StoreCorruption } from './store-corruption.ts';
 
 /** Sizes of the store's file. */
@@ -94,9 +94,7 @@ export type ScrubStep = {
 /** How the caller paces and cancels a defragmentation. */
 export type DefragmentControl = {
   /** Called before each step of at most about 64 KiB. The step waits for a returned promise. */
-  readonly pause: () => Promise<void> | undefined;
-  /** Called after each such step. */
-  readonly onProgress?: (progress: PassProgress) => void;
+  readonly pause: (position: PassPosition) => Promise<void> | undefined;
   /** Cancels the defragmentation, unless the new file is already being put in place. */
   readonly signal: AbortSignal;
 };

@@ -4,7 +4,7 @@
  */
 
 import type { ErrorCode } from './error-codes.ts';
-import type { PassProgress } from './progress.ts';
+import type { PassPosition } from './progress.ts';
 
 /**
  * Default maximum bytes of a replicated request, key and value included (--max-request-bytes). A
@@ -300,6 +300,6 @@ export type LongRead<T> = {
   readonly fetching?: () => Promise<void> | undefined;
   /** Returns the approximate memory of the partial result. */
   readonly heldBytes: () => number;
-  /** Returns the progress of a hash that has begun to read. */
-  readonly progress?: () => PassProgress | undefined;
+  /** Returns where a hash continues, once it has begun to read. */
+  readonly position?: () => PassPosition | undefined;
 };

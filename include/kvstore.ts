@@ -9,6 +9,7 @@
 import type { Alarm, AlarmRequest, AlarmResult } from './alarms.ts';
 import type { Auth, AuthResult, KeySpan } from './auth.ts';
 import type {
+  ByteMap,
   DefragmentControl,
   ScrubPosition,
   ScrubStep,
@@ -43,7 +44,7 @@ import type {
   LeaseRevokeRequest,
   LeaseRevokeResult,
 } from './lease.ts';
-import type { PassProgress } from './progress.ts';
+import type { PassPosition, PassProgress } from './progress.ts';
 import type { Quotas } from './quotas.ts';
 import type { Configuration, LogIndex, Term } from './raft.ts';
 import type { TimesRequest, TimesResult } from './revision-times.ts';
@@ -179,8 +180,8 @@ export type SnapshotReader = {
   readonly revision: number;
   /** The size of each table. */
   readonly sizes: readonly TableSize[];
-  /** Returns a promise to wait for before `next`, if that would block on the disk. */
-  readonly readAhead: () => Promise<void> | undefined;
+  /** Returns where `next` continues, if it has more to read. */
+  readonly position: () => PassPosition | undefined;
   /**
    * Returns the next chunk of up to SNAPSHOT_CHUNK_BYTES, or undefined at the end. The caller owns
    * the buffer, and may supply one of that size. Takes about 1 ms.
@@ -423,11 +424,9 @@ export type Store = {
   readonly revision: () => number;
   /** Returns the oldest readable revision, or NEVER_COMPACTED if no compaction was applied. */
   readonly compactRevision: () => number;
-  /**
-   * Prefetches the data for the next compactStep from disk, on another thread. Returns undefined if
-   * the data is already in memory or there is currently nothing to remove.
-   */
-  readonly readAhead: () => Promise<void> | undefined;
+  /** Returns where the next compactStep continues. */
+  readonly sweepPosition: () => PassPosition;
+  readonly readAhead: ByteMap['readAhead'];
   /** Reads the records of these keys from disk on another thread. Never rejects. */
   readonly prefetchKeys: (keys: readonly Buffer[]) => Promise<void>;
   /** The same for the first keys and values of ranges. */

@@ -9,7 +9,6 @@
 import {
   type AppliedPosition,
   type BulkLoad,
-  type ByteMap,
   type ByteMapSnapshot,
   FetchFor,
   type FinishedDeletion,
@@ -26,7 +25,6 @@ import type { LogIndex } from '../../include/node.ts';
 import { assert } from '../base/assert.ts';
 import { createAuth } from './auth/store-auth.ts';
 import { Halt } from './halt-on-corruption.ts';
-import { ReadAhead } from './map/read-ahead.ts';
 import { leaseStages, readStages, runStages } from './prefetch.ts';
 import { countLeasesWithin } from './reads/lease-batch.ts';
 import { hasRule } from './records/replay-rules.ts';
@@ -129,7 +127,7 @@ export async function openStore(location: StoreLocation, limits = STORE_LIMITS):
     durableApplied: () => store.durableIndex,
     revision: () => store.state.revision,
     compactRevision: () => store.state.compactRevision,
-    readAhead: () => store.readAhead(),
+    sweepPosition: () => ({ table: Table.Revisions, ...sweepBounds(store.state) }),
     compactStep: () => store.compactStep(),
     isFlushFullOfRemovals: () => isFlushFullOfRemovals(store.state),
     compactedCount: () => store.compactedCount,
@@ -190,6 +188,7 @@ function fileOperations(store: OpenStore) {
     defragment: (control) => store.state.map.defragment(control),
     corruption: () => store.state.map.corruption(),
     scrub: (place) => store.state.map.scrub(place),
+    readAhead: (...range) => store.state.map.readAhead(...range),
     prefetchKeys: (keys) => store.state.map.prefetch(Table.Keys, keys, FetchFor.Write),
     prefetchRanges: (ranges) => runStages(store.state, readStages(store.state, ranges)),
     prefetchLeases: (ids) => runStages(store.state, leaseStages(store.state, ids)),
@@ -222,8 +221,6 @@ class OpenStore {
   #dirtySinceMs: number | undefined;
   /** Whether a deletion or compaction step has run since the last flush began. */
   #hasStepped = false;
-  /** The read-ahead of the sweep of this map, up to this revision. */
-  #sweep: { map: ByteMap; compactRevision: number; ahead: ReadAhead } | undefined;
   readonly #exports = new Set<SnapshotStream>();
   /** The map of a snapshot being received, or received and waiting to be installed. */
   #incoming: BulkLoad | undefined;
@@ -258,14 +255,6 @@ class OpenStore {
     const ended = this.state.endedDeletions;
     this.state.endedDeletions = [];
     return ended;
-  }
-
-  readAhead(): Promise<void> | undefined {
-    if (!this.#hasCompactable()) return undefined;
-    const { map, compactRevision } = this.state;
-    if (this.#sweep?.map !== map || this.#sweep.compactRevision !== compactRevision)
-      this.#sweep = { map, compactRevision, ahead: new ReadAhead(map) };
-    return this.#sweep.ahead.before(Table.Revisions, sweepBounds(this.state));
   }
 
   compactStep(): boolean {
@@ -318,12 +307,11 @@ class OpenStore {
     const [view] = views;
     if (view === undefined) throw this.state.map.corruption();
     const stream = new SnapshotStream(view, omitsIndexes ? INDEX_TABLES : [], omitsSecret);
-    const ahead = new ReadAhead(this.state.map);
     this.#exports.add(stream);
     return {
       ...positionOf(view),
       sizes: view.sizes,
-      readAhead: () => stream.readAhead(ahead),
+      position: () => stream.position(),
       next: (buffer) => stream.next(buffer),
       progress: () => stream.progress(),
       rewind: () => stream.rewind(),

@@ -71,6 +71,8 @@ import { type DialAddress, PeerRoute } from './peers/peer-route.ts';
 import { peerAddressesOf, wasRemoved } from './peers/roster.ts';
 import { Traffic } from './peers/traffic.ts';
 import type { OnSnapshotDone, Transport } from './peers/transport.ts';
+import { PassRunner } from './read/pass-runner.ts';
+import { failSnapshot } from './snapshots/snapshot-exports.ts';
 import { IncomingSnapshots } from './snapshots/snapshot-receiver.ts';
 import { PEER_SNAPSHOT_LIMITS, type SnapshotView } from './snapshots/snapshot-views.ts';
 
@@ -497,7 +499,11 @@ export class Network {
       const reader = await this.#member!.background.snapshots.open(PEER_SNAPSHOT_LIMITS);
       index = reader.applied.index;
       peer.snapshot = reader;
-      const endTask = this.#member!.metrics.tasks.begin('snapshot-send', reader.progress);
+      const { store, metrics, isStoreOpen: isOpen } = this.#member!;
+      const runner = new PassRunner(
+        { store, clock, metrics, isOpen },
+        { kind: 'snapshot-send', progress: reader.progress, pause: (next) => clock.soon(next) },
+      );
       try {
         await sendSnapshot(
           {
@@ -512,17 +518,13 @@ export class Network {
             versionMin: this.#versionMin(),
             meta: reader.applied,
             sizes: reader.sizes,
-            nextChunk: async () => {
-              await new Promise<void>((resolve) => void clock.soon(resolve));
-              await reader.readAhead();
-              return reader.next();
-            },
+            nextChunk: () => runner.step(reader.position(), () => reader.next(), failSnapshot),
           },
           this.#stopped.signal,
         );
       } finally {
         reader.close();
-        endTask();
+        runner.end();
         if (peer.snapshot === reader) peer.snapshot = undefined;
       }
     } catch (cause) {

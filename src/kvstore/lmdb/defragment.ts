@@ -21,7 +21,6 @@ import { assert } from '../../base/assert.ts';
 import { freeGradually } from '../../base/free-gradually.ts';
 import { ALL_PAIRS } from '../map/pair-cursor.ts';
 import { progressOf } from '../map/pass-progress.ts';
-import { ReadAhead } from '../map/read-ahead.ts';
 import type { SharedRecords } from '../map/slabs.ts';
 import { createLmdbBase, type LmdbFileBase } from './base.ts';
 import { createBulkLoader, type LmdbBulkLoader } from './bulk-load.ts';
@@ -47,7 +46,6 @@ export function copyDirectoryOf(storeFile: string): string {
 export class DefragmentedCopy {
   readonly path: string;
   readonly #source: LmdbFileBase;
-  readonly #ahead: ReadAhead;
   readonly #control: DefragmentControl;
   readonly #directory: string;
   /** Open files, kept so that their blocks can be freed gradually. */
@@ -66,7 +64,6 @@ export class DefragmentedCopy {
     this.#directory = copyDirectoryOf(storeFile);
     this.path = join(this.#directory, 'store.lmdb');
     this.#source = source;
-    this.#ahead = new ReadAhead(source);
     this.#control = control;
     this.#sizes = source.tableSizes();
   }
@@ -153,11 +150,10 @@ export class DefragmentedCopy {
     if (last === undefined) return;
     let from: Buffer | undefined = ALL_PAIRS.from;
     while (from !== undefined && from.compare(last) <= 0) {
-      await this.#ahead.before(table, { ...ALL_PAIRS, from });
-      await this.#control.pause();
+      const progress = progressOf(this.#sizes, this.#copiedCount);
+      await this.#control.pause({ table, from, progress });
       this.#throwIfFailed();
       from = this.#loadStep(table, from, loader);
-      this.#control.onProgress?.(progressOf(this.#sizes, this.#copiedCount));
       await loader.settle();
     }
   }

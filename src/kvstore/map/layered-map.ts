@@ -35,7 +35,6 @@ import {
   type VisitDeleted,
 } from './pair-cursor.ts';
 import { countLong, LongKeyCursor } from './piece-walk.ts';
-import { ReadAhead } from './read-ahead.ts';
 import { SlabPool } from './slab-pool.ts';
 import { NO_ENTRY } from './sorted-entries.ts';
 
@@ -92,7 +91,6 @@ class LayeredMap {
   /** Whether the base has long keys; undefined if not checked since the last commit. */
   #baseHasLongKeys: boolean | undefined;
   #scans = 0;
-  #scrubAhead: ReadAhead | undefined;
   isClosed = false;
 
   constructor(base: MapBase) {
@@ -209,15 +207,9 @@ class LayeredMap {
     return withLongKeys(this.#base.snapshot());
   }
 
-  /** Scrubs one step of the base. Makes no progress during a flush, or without its pages. */
+  /** Scrubs one step of the base. Makes no progress during a flush. */
   scrub(place: ScrubPosition): ScrubStep {
-    this.#scrubAhead ??= new ReadAhead(this.#base);
-    const fetching = this.#scrubAhead.before(place.table, { ...ALL_PAIRS, from: place.from });
-    if (this.#flushing !== undefined || fetching !== undefined)
-      return { next: place, readBytes: 0 };
-    const step = this.#base.scrub(place);
-    if (step.next === undefined) this.#scrubAhead = undefined;
-    return step;
+    return this.#flushing === undefined ? this.#base.scrub(place) : { next: place, readBytes: 0 };
   }
 
   async close(): Promise<void> {

@@ -1,7 +1,6 @@
 /**
  * Keeps the pages ahead of an ascending pass over a table in memory, so that the pass does not
- * block the event loop on the disk. Hashes, snapshots, defragmentation, compaction and the scrub
- * all use it. It changes no result, and a pass may also go on without waiting for it.
+ * block the event loop on the disk. It changes no result.
  *
  *   position --- window --- window --- (window being fetched)
  *
@@ -9,7 +8,7 @@
  * fetches ahead until it ends, because its own reads then no longer show that they would.
  */
 
-import type { ByteMap, ScanBounds, Table } from '../../../include/kvstore.ts';
+import type { ByteMap, PassPosition, Table } from '../../../include/kvstore.ts';
 
 /** Bytes per fetch. It is more than any step of a pass reads, apart from one huge value. */
 const WINDOW_BYTES = 2 * 1024 * 1024;
@@ -21,11 +20,12 @@ const WINDOWS_MIN = 2;
 const WINDOWS_MAX = 6;
 
 /** What a pass reads from. */
-type AheadSource = Pick<ByteMap, 'readAhead' | 'isReadingFromDisk'>;
+export type AheadSource = Pick<ByteMap, 'readAhead' | 'isReadingFromDisk'>;
 
 /** The windows of one table. */
 type Track = {
-  readonly table: Table;
+  /** The last position. */
+  position: PassPosition;
   /** The ends of the fetched windows that the pass has not left, in order. */
   readonly ends: Buffer[];
   isComplete: boolean;
@@ -43,29 +43,37 @@ export class ReadAhead {
     this.#source = source;
   }
 
-  /**
-   * Call it before each step. Returns a promise if the step should wait for it. That never rejects.
-   * @param rest what is left of the table. Only its `from` may change, and only upwards
-   */
-  before(table: Table, rest: ScanBounds): Promise<void> | undefined {
+  /** Returns a promise if the next step should wait for it. That never rejects. */
+  before(position: PassPosition): Promise<void> | undefined {
+    const { table, from } = position;
+    if (this.#track !== undefined && hasRestarted(this.#track.position, position))
+      this.#track = undefined;
     if (this.#track === undefined && !this.#source.isReadingFromDisk()) return undefined;
-    if (this.#track?.table !== table)
-      this.#track = { table, ends: [], isComplete: false, fetching: undefined };
+    if (this.#track?.position.table !== table)
+      this.#track = { position, ends: [], isComplete: false, fetching: undefined };
     const track = this.#track;
     const { ends } = track;
-    if (track.failedAt?.equals(rest.from) === true) return undefined;
-    while (ends.length > 0 && ends[0]!.compare(rest.from) <= 0) ends.shift();
-    if (!track.isComplete && ends.length < WINDOWS_MAX) track.fetching ??= this.#fetch(track, rest);
+    track.position = position;
+    if (track.failedAt?.equals(from) === true) return undefined;
+    while (ends.length > 0 && ends[0]!.compare(from) <= 0) ends.shift();
+    if (!track.isComplete && ends.length < WINDOWS_MAX) track.fetching ??= this.#fetch(track);
     if (track.isComplete || ends.length >= WINDOWS_MIN) return undefined;
-    return track.fetching!.then(() => this.before(table, rest));
+    return track.fetching!.then(() => this.before(position));
   }
 
-  async #fetch(track: Track, rest: ScanBounds): Promise<void> {
-    const from = track.ends.at(-1) ?? rest.from;
-    const end = await this.#source.readAhead(track.table, { ...rest, from }, WINDOW_BYTES);
+  async #fetch(track: Track): Promise<void> {
+    const { table, from: reached, to } = track.position;
+    const from = track.ends.at(-1) ?? reached;
+    const bounds = { from, to, reverse: false };
+    const end = await this.#source.readAhead(table as Table, bounds, WINDOW_BYTES);
     if (end === undefined) track.isComplete = true;
     else if (end.compare(from) > 0) track.ends.push(end);
-    else track.failedAt = rest.from;
+    else track.failedAt = reached;
     track.fetching = undefined;
   }
+}
+
+/** Returns whether a pass has begun its table again, as a hash does, or has a new end. */
+function hasRestarted(last: PassPosition, { table, from, to }: PassPosition): boolean {
+  return table === last.table && (from.compare(last.from) < 0 || last.to?.equals(to!) === false);
 }

@@ -6,14 +6,7 @@
  * one revision throughout, and call `pace.state()` again after each yield.
  */
 
-import {
-  type LongRead,
-  OLD_KEY_BYTES_MAX,
-  type PassProgress,
-  type ScanBounds,
-  type Table,
-} from '../../../include/kvstore.ts';
-import type { ReadAhead } from '../map/read-ahead.ts';
+import { type LongRead, OLD_KEY_BYTES_MAX, type PassPosition } from '../../../include/kvstore.ts';
 import type { StoreState } from '../state/store-state.ts';
 
 /** Reading this many bytes of values costs as much as visiting one key. */
@@ -25,8 +18,8 @@ const LONG_VISIT_BYTES = 256;
 /** Visits per step while each may block the event loop for a disk read. */
 export const COLD_VISITS_MAX = 32;
 
-/** A read in progress that ends with a result of type T. */
-export type Steps<T> = Generator<undefined, T, undefined>;
+/** A read that ends with a T. It may yield a fetch to wait for, or its position if it is a pass. */
+export type Steps<T> = Generator<Promise<void> | PassPosition | undefined, T, undefined>;
 
 /** The state accessor and the work budget of a stepwise read. */
 export type StepBudget = {
@@ -36,10 +29,8 @@ export type StepBudget = {
   visitsLeft: number;
   /** The approximate memory of the result so far. A read that collects data adds to it. */
   heldBytes: number;
-  /** Set by a read that can tell its progress. */
-  progress?: () => PassProgress;
-  /** Asks the caller to delay the next step until a fetch has ended. Absent if it cannot wait. */
-  readonly waitFor?: (fetching: Promise<void>) => void;
+  /** Whether the caller waits for a fetch that the read yields. Applying an entry never does. */
+  readonly canWait?: boolean;
 };
 
 /**
@@ -50,22 +41,17 @@ export function beginSteps<T>(
   state: () => StoreState,
   read: (budget: StepBudget) => Steps<T>,
 ): T | (LongRead<T> & { readonly step: () => T | undefined }) {
-  let fetching: Promise<void> | undefined;
-  const waitFor = (promise: Promise<void>): void => {
-    fetching = promise;
-  };
-  const budget: StepBudget = { state, visitsLeft: stepVisits(state()), heldBytes: 0, waitFor };
+  const budget = { state, visitsLeft: stepVisits(state()), heldBytes: 0, canWait: true };
   const steps = read(budget);
-  const first = steps.next();
-  if (first.done === true) return first.value;
+  let last = steps.next();
+  if (last.done === true) return last.value;
   return {
     heldBytes: () => budget.heldBytes,
-    fetching: () => fetching,
-    progress: () => budget.progress?.(),
+    fetching: () => (last.value instanceof Promise ? last.value : undefined),
+    position: () => (last.done === true || last.value instanceof Promise ? undefined : last.value),
     step: () => {
-      fetching = undefined;
-      const { done, value } = steps.next();
-      return done === true ? value : undefined;
+      last = steps.next();
+      return last.done === true ? last.value : undefined;
     },
   };
 }
@@ -84,24 +70,6 @@ export function* yieldIfSpent(budget: StepBudget): Steps<void> {
   if (budget.visitsLeft > 0) return;
   yield;
   budget.visitsLeft = stepVisits(budget.state());
-}
-
-/** Yields, and asks the caller to wait for a fetch if there is one. */
-export function* yieldFor(budget: StepBudget, fetching: Promise<void> | undefined): Steps<void> {
-  if (fetching !== undefined) budget.waitFor?.(fetching);
-  yield;
-}
-
-/** Like `yieldIfSpent`, for a pass over `rest`. Its steps stay whole: they read no disk. */
-export function* yieldInPass(
-  budget: StepBudget,
-  ahead: ReadAhead,
-  table: Table,
-  rest: ScanBounds,
-): Steps<void> {
-  if (budget.visitsLeft > 0 || budget.waitFor === undefined) return yield* yieldIfSpent(budget);
-  yield* yieldFor(budget, ahead.before(table, rest));
-  budget.visitsLeft = budget.state().limits.readVisitsMax;
 }
 
 function stepVisits({ limits, map }: StoreState): number {

@@ -7,7 +7,7 @@ import { FetchFor, type ScanBounds, Table } from '../../../include/kvstore.ts';
 import { headKey } from '../records/key.ts';
 import { isWithin } from './live-keys.ts';
 import type { PairList } from './pair-list.ts';
-import { COLD_VISITS_MAX, type StepBudget, type Steps, yieldFor } from './steps.ts';
+import { COLD_VISITS_MAX, type StepBudget, type Steps } from './steps.ts';
 
 /** The most values and bytes per fetch. */
 const VALUES_MAX = 512;
@@ -24,7 +24,7 @@ export function valuesAhead(
   budget: StepBudget,
   pairs: PairList,
 ): ((rest: ScanBounds) => Steps<void>) | undefined {
-  if (budget.waitFor === undefined) return undefined;
+  if (budget.canWait !== true) return undefined;
   let isCold = false;
   /** The keys whose values have been fetched and not read. */
   let keys: Buffer[] = [];
@@ -41,7 +41,7 @@ export function valuesAhead(
         return keys.push(key) < countMax;
       };
       map.scan(Table.Keys, rest, add, add);
-      yield* yieldFor(budget, map.prefetch(Table.Revisions, heads, FetchFor.Scan));
+      yield map.prefetch(Table.Revisions, heads, FetchFor.Scan);
     }
     // A list at an old revision also visits deleted keys, whose values are not fetched.
     const visits = Math.max(COLD_VISITS_MAX, PAIR_VISITS * keys.length);

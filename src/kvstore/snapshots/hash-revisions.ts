@@ -11,9 +11,8 @@ import { type HashResult, Table } from '../../../include/kvstore.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
 import { keyAfter } from '../../base/key-prefix.ts';
 import { progressOf } from '../map/pass-progress.ts';
-import { ReadAhead } from '../map/read-ahead.ts';
 import { findKey } from '../reads/range.ts';
-import { type StepBudget, type Steps, spendBytes, yieldInPass } from '../reads/steps.ts';
+import { type StepBudget, type Steps, spendBytes } from '../reads/steps.ts';
 import { encodeRevisionKey, readCounter } from '../records/key.ts';
 import { isDeletion, NO_VALUE, toKeyValue } from '../records/revision.ts';
 import type { StoreState } from '../state/store-state.ts';
@@ -66,11 +65,10 @@ function* hashUpTo(
   const { compactRevision, sweptBytes } = state;
   const wasSwept = isSwept(state);
   const to = encodeRevisionKey(revision + 1, 0);
-  const ahead = new ReadAhead(state.map);
+  const sizes = [state.map.tableSizes()[Table.Revisions]!];
   let from = encodeRevisionKey(0, 0);
   let hash = crc32(encodeRevisionKey(revision, 0));
   let count = 0;
-  pace.progress = () => progressOf([pace.state().map.tableSizes()[Table.Revisions]!], count);
   for (;;) {
     let last: Buffer | undefined;
     state.map.scan(Table.Revisions, { from, to, reverse: false, lends: true }, (key, record) => {
@@ -84,7 +82,9 @@ function* hashUpTo(
     });
     if (last === undefined || pace.visitsLeft > 0) return hash;
     from = keyAfter(last);
-    yield* yieldInPass(pace, ahead, Table.Revisions, { from, to, reverse: false });
+    yield { table: Table.Revisions, from, to, progress: progressOf(sizes, count) };
+    // The step stays whole on a cold store, because its pages have been fetched.
+    pace.visitsLeft = state.limits.readVisitsMax;
     const isUntouched = wasSwept && state.sweptBytes === sweptBytes;
     const isOvertaken = state.compactRevision !== compactRevision && !isUntouched;
     if (pace.state() !== state || isOvertaken) return undefined;

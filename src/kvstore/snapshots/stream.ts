@@ -10,6 +10,7 @@
 import { crc32 } from 'node:zlib';
 import {
   type ByteMapSnapshot,
+  type PassPosition,
   type PassProgress,
   SNAPSHOT_CHUNK_BYTES,
   Table,
@@ -18,7 +19,6 @@ import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import { keyAfter } from '../../base/key-prefix.ts';
 import { ALL_PAIRS } from '../map/pair-cursor.ts';
 import { progressOf } from '../map/pass-progress.ts';
-import type { ReadAhead } from '../map/read-ahead.ts';
 import { isDowngradePair } from '../records/cluster-version.ts';
 import { writeCounter } from '../records/key.ts';
 import { withoutSecret } from '../state/auth-table.ts';
@@ -109,10 +109,10 @@ export class SnapshotStream {
     this.#isEnded = false;
   }
 
-  /** Returns a promise if the pages of the next chunk are still being fetched. */
-  readAhead(ahead: ReadAhead): Promise<void> | undefined {
+  /** Returns where `next` continues, if it has more to read. */
+  position(): PassPosition | undefined {
     if (this.#isClosed || this.#table >= SNAPSHOT_TABLES.length) return undefined;
-    return ahead.before(this.#tableNow(), { ...ALL_PAIRS, from: this.#from });
+    return { table: this.#tableNow(), from: this.#from };
   }
 
   /** Releases the view. */

@@ -5,15 +5,15 @@
  *   step --> more to delete: pause, next step
  *        --> more to compact: ahead of its pace or of the flushes? a later pump continues
  *                             a hash check runs? likewise
- *                             pages in memory? pause, next step
- *                             else read ahead in another thread, then the next step
+ *                             else pause, wait for the pages, next step
  */
 
-import type { PassProgress } from '../../../include/kvstore.ts';
+import type { PassPosition, PassProgress } from '../../../include/kvstore.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { Store } from '../../kvstore/store.ts';
 import type { Throttle } from '../maintenance/throttle.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
+import { type PassHost, type PassPolicy, PassRunner } from '../read/pass-runner.ts';
 import { CompactionPacer } from './compaction-pacer.ts';
 
 /**
@@ -23,13 +23,11 @@ import { CompactionPacer } from './compaction-pacer.ts';
 const PAUSE_FACTORS = { deletion: 1, compaction: 3 } as const;
 
 /** What a BackgroundRemoval needs from its member. */
-export type BackgroundRemovalOptions = {
+export type BackgroundRemovalOptions = PassHost & {
   readonly store: Store;
   readonly clock: Clock;
   readonly throttle: Throttle;
   readonly metrics: NodeMetrics;
-  /** Returns whether the store may be used now. */
-  readonly isOpen: () => boolean;
   /** Returns false while the store has too much unflushed data. */
   readonly mayRemove: () => boolean;
   /** Returns whether a hash check runs, which a compaction step would restart. */
@@ -47,17 +45,17 @@ export type BackgroundRemovalOptions = {
 export class BackgroundRemoval {
   readonly #options: BackgroundRemovalOptions;
   readonly #pacer: CompactionPacer;
-  #isStepDue = false;
-  #isReadingAhead = false;
-  /** The duration of the last step. */
-  #tookMs = 0;
+  /** Separate, so that a deletion never waits for the pages of a compaction. */
+  readonly #deletion: PassRunner;
+  #sweep: PassRunner;
   /** Where the sweep in progress took its first step. */
   #began: { readonly revision: number; readonly sweptBytes: number } | undefined;
 
   constructor(options: BackgroundRemovalOptions) {
     this.#options = options;
     this.#pacer = new CompactionPacer(options.store);
-    options.metrics.tasks.begin('compaction', () => this.#progress());
+    this.#deletion = new PassRunner(options, { pause: this.#pause(PAUSE_FACTORS.deletion) });
+    this.#sweep = this.#beginSweep();
   }
 
   /**
@@ -65,56 +63,54 @@ export class BackgroundRemoval {
    * not to outrun the flush that apply waits for, and resumes after that flush.
    */
   run(): void {
-    const { store, clock, throttle, isOpen, mayRemove, deleteStep, onStep } = this.#options;
-    if (this.#isStepDue || store.isHalted() || !isOpen() || !this.#hasWork()) return;
-    if (!mayRemove()) return;
-    this.#isStepDue = true;
-    const factor = store.deletions.count() > 0 ? PAUSE_FACTORS.deletion : PAUSE_FACTORS.compaction;
-    throttle.after(factor * this.#tookMs, () => {
-      this.#isStepDue = false;
-      if (!isOpen()) return;
-      const startMs = clock.nowMs();
-      const hasMore = deleteStep() || this.#compact();
-      this.#tookMs = clock.nowMs() - startMs;
-      onStep();
-      if (hasMore) this.run();
-    });
+    const { store, isOpen, deleteStep } = this.#options;
+    if (store.isHalted() || !isOpen()) return;
+    if (store.deletions.count() > 0) this.#take(this.#deletion, deleteStep);
+    else if (this.#isSweepDue()) this.#take(this.#sweep, this.#compactStep, store.sweepPosition());
   }
 
   /** Forgets the progress of the sweep, because a snapshot has replaced its store. */
   storeReplaced(): void {
     this.#began = undefined;
+    this.#sweep.end();
+    this.#sweep = this.#beginSweep();
   }
 
-  #hasWork(): boolean {
+  #beginSweep(): PassRunner {
+    const [pause, progress] = [this.#pause(PAUSE_FACTORS.compaction), () => this.#progress()];
+    return new PassRunner(this.#options, { kind: 'compaction', pause, progress });
+  }
+
+  #pause(factor: number): NonNullable<PassPolicy['pause']> {
+    return (next, stepMs = 0) => this.#options.throttle.after(factor * stepMs, next);
+  }
+
+  #take(runner: PassRunner, step: () => boolean, position?: PassPosition): void {
+    const { mayRemove, onStep, onFatal } = this.#options;
+    if (runner.isWaiting || !mayRemove()) return;
+    const onEnd = (hasMore: boolean): void => {
+      onStep();
+      if (hasMore) this.run();
+    };
+    runner.step(position, step, () => false).then(onEnd, onFatal);
+  }
+
+  #isSweepDue(): boolean {
     const { store, clock } = this.#options;
-    if (store.deletions.count() > 0) return true;
-    if (store.isSweepHeld() || this.#isSweepPaused()) return false;
+    if (this.#sweep.isWaiting || store.isSweepHeld() || this.#isSweepPaused()) return false;
     if (store.compactedPhysically() >= store.compactRevision()) return false;
     return store.isCompactionAwaited() || this.#pacer.isDue(clock.nowMs());
   }
 
   #isSweepPaused(): boolean {
     const { store, isHashing } = this.#options;
-    if (this.#isReadingAhead || store.isFlushFullOfRemovals()) return true;
+    if (store.deletions.count() > 0 || store.isFlushFullOfRemovals()) return true;
     return isHashing() && !store.isCompactionAwaited();
   }
 
-  #compact(): boolean {
-    const { store, onFatal } = this.#options;
-    if (this.#isSweepPaused()) return false;
-    const reading = store.readAhead();
-    if (reading === undefined) return this.#compactStep();
-    this.#isReadingAhead = true;
-    reading.then(() => {
-      this.#isReadingAhead = false;
-      this.run();
-    }, onFatal);
-    return false;
-  }
-
-  #compactStep(): boolean {
+  readonly #compactStep = (): boolean => {
     const { store, clock, compactStep, metrics } = this.#options;
+    if (this.#isSweepPaused()) return false;
     const beganMs = clock.nowMs();
     this.#began ??= { revision: store.compactedPhysically(), sweptBytes: store.sweptBytes() };
     const hasMore = compactStep();
@@ -124,7 +120,7 @@ export class BackgroundRemoval {
     if (isDone) metrics.compactions.ended(nowMs, clock.wallMs());
     if (isDone) this.#began = undefined;
     return hasMore;
-  }
+  };
 
   /** Extrapolates from the revisions so far. A sweep that nobody waits for is routine. */
   #progress(): PassProgress | undefined {

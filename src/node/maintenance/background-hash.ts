@@ -6,9 +6,11 @@
  * That compaction removes nothing until the hash has ended, unless a client waits for it.
  */
 
-import type { HashResult, LongRead, PassProgress, Store } from '../../../include/kvstore.ts';
-import type { ErrorCode } from '../../../include/rpc.ts';
+import type { HashResult, Store } from '../../../include/kvstore.ts';
+import { ErrorCode } from '../../../include/rpc.ts';
 import type { Clock } from '../../base/clock.ts';
+import { isLongRead } from '../read/long-reads.ts';
+import { type PassHost, PassRunner } from '../read/pass-runner.ts';
 import type { Throttle } from './throttle.ts';
 
 /** Milliseconds of pause per millisecond of work. All members hash at the same time. */
@@ -18,12 +20,10 @@ const PAUSE_FACTOR = 9;
 const HELD_STEP_MS = 100;
 
 /** What a BackgroundHash needs from its member. */
-export type BackgroundHashOptions = {
+export type BackgroundHashOptions = PassHost & {
   readonly store: Pick<Store, 'beginHash' | 'compactRevision' | 'isSweepHeld'>;
   readonly clock: Pick<Clock, 'nowMs' | 'soon' | 'after'>;
   readonly throttle: Pick<Throttle, 'after'>;
-  /** Returns whether the store may be used now. */
-  readonly isOpen: () => boolean;
   /** Returns whether a repair may be waiting for the hash. */
   readonly isUrgent: () => boolean;
 };
@@ -31,19 +31,10 @@ export type BackgroundHashOptions = {
 /** Receives the hash, unless it failed, and the milliseconds that it worked or read the disk. */
 export type OnHashed = (result: HashResult | undefined, busyMs: number) => void;
 
-/** A hash in progress. */
-type Run = {
-  readonly reading: LongRead<HashResult>;
-  readonly compactRevision: number;
-  readonly isRetry: boolean;
-  readonly onHashed: OnHashed;
-  busyMs: number;
-};
-
 /** Computes one hash at a time. */
 export class BackgroundHash {
   readonly #options: BackgroundHashOptions;
-  #run: Run | undefined;
+  #runner: PassRunner | undefined;
   #hasResult = true;
 
   constructor(options: BackgroundHashOptions) {
@@ -52,69 +43,35 @@ export class BackgroundHash {
 
   /** Whether a hash is in progress. */
   get isRunning(): boolean {
-    return this.#run !== undefined;
-  }
-
-  /** The progress of that hash. */
-  get progress(): PassProgress | undefined {
-    return this.#run?.reading.progress?.();
+    return this.#runner !== undefined;
   }
 
   /** Starts hashing the current revision. A hash in progress ends without its callback. */
   begin(onHashed: OnHashed): void {
-    const { store, clock } = this.#options;
-    const isRetry = !this.#hasResult;
-    this.#hasResult = false;
-    const beganMs = clock.nowMs();
-    const reading = store.beginHash(0, true);
-    const busyMs = clock.nowMs() - beganMs;
-    if (typeof reading !== 'object' || !('step' in reading)) {
-      return this.#end(reading, { onHashed, busyMs });
-    }
-    this.#run = { reading, compactRevision: store.compactRevision(), isRetry, onHashed, busyMs };
-    this.#schedule(this.#run, busyMs);
-  }
-
-  #schedule(run: Run, stepMs: number): void {
-    const { clock } = this.#options;
-    const fetching = run.reading.fetching?.();
-    if (fetching !== undefined) {
-      const beganMs = clock.nowMs();
-      void fetching.then(() => {
-        run.busyMs += clock.nowMs() - beganMs;
-        this.#pace(run, stepMs);
-      });
-    } else this.#pace(run, stepMs);
-  }
-
-  #pace(run: Run, stepMs: number): void {
     const { store, clock, throttle, isUrgent } = this.#options;
-    const step = (): void => this.#step(run);
-    if (store.isSweepHeld()) {
-      clock.after(HELD_STEP_MS, step);
-    } else if (run.isRetry || store.compactRevision() !== run.compactRevision || isUrgent()) {
-      clock.soon(step);
-    } else {
-      throttle.after(PAUSE_FACTOR * stepMs, step);
-    }
+    const isRetry = !this.#hasResult;
+    const compactRevision = store.compactRevision();
+    const pause = (next: () => void, stepMs = 0): void => {
+      const isHurried = isRetry || store.compactRevision() !== compactRevision || isUrgent();
+      if (store.isSweepHeld()) clock.after(HELD_STEP_MS, next);
+      else if (isHurried) clock.soon(next);
+      else throttle.after(PAUSE_FACTOR * stepMs, next);
+    };
+    this.#hasResult = false;
+    this.#runner?.end();
+    this.#runner = new PassRunner(this.#options, { kind: 'hash-check', pause });
+    void this.#run(this.#runner, onHashed);
   }
 
-  #step(run: Run): void {
-    if (run !== this.#run) return;
-    const { clock, isOpen } = this.#options;
-    if (!isOpen()) return this.#end(undefined, run);
-    const beganMs = clock.nowMs();
-    const result = run.reading.step();
-    const stepMs = clock.nowMs() - beganMs;
-    run.busyMs += stepMs;
-    if (result === undefined) this.#schedule(run, stepMs);
-    else this.#end(result, run);
-  }
-
-  #end(result: HashResult | ErrorCode | undefined, run: Pick<Run, 'onHashed' | 'busyMs'>): void {
-    const hash = typeof result === 'object' ? result : undefined;
-    this.#run = undefined;
-    this.#hasResult = hash !== undefined;
-    run.onHashed(hash, run.busyMs);
+  async #run(runner: PassRunner, onHashed: OnHashed): Promise<void> {
+    const begun = runner.measure(() => this.#options.store.beginHash(0, true));
+    let result = isLongRead(begun) ? undefined : begun;
+    while (result === undefined && isLongRead(begun))
+      result = await runner.step(begun.position?.(), begun.step, () => ErrorCode.Cancelled);
+    if (runner !== this.#runner) return;
+    runner.end();
+    this.#runner = undefined;
+    this.#hasResult = typeof result === 'object';
+    onHashed(typeof result === 'object' ? result : undefined, runner.busyMs);
   }
 }

@@ -8,7 +8,7 @@
  * It continues if its client disconnects, as in etcd.
  */
 
-import { type PassProgress, type Store, StoreError } from '../../../include/kvstore.ts';
+import { type PassPosition, type Store, StoreError } from '../../../include/kvstore.ts';
 import type { Log } from '../../../include/log.ts';
 import {
   AUTO_DEFRAG_FREE_BYTES_MIN,
@@ -18,12 +18,13 @@ import {
   type MaintenanceSettings,
 } from '../../../include/node.ts';
 import { type DefragmentResult, ErrorCode, KvorumError } from '../../../include/rpc.ts';
-import { unlessAborted } from '../../base/abort.ts';
+import { onAbort, unlessAborted } from '../../base/abort.ts';
 import { formatByteSize } from '../../base/byte-size.ts';
 import { type Clock, sleep } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { DiskSpace } from '../disk/disk-space.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
+import { PassRunner } from '../read/pass-runner.ts';
 import type { MemoryPressure } from './memory-pressure.ts';
 import type { Throttle } from './throttle.ts';
 
@@ -72,7 +73,6 @@ export class Defragmenter {
   /** The number of flushes when the file was last measured. */
   #measuredFlushCount = -1;
   #endedMs = Number.NEGATIVE_INFINITY;
-  #sliceBeganMs = 0;
   #isMeasuring = false;
 
   constructor(options: DefragmenterOptions) {
@@ -150,7 +150,7 @@ export class Defragmenter {
   }
 
   async #defragment(signal: AbortSignal, isAutomatic: boolean): Promise<DefragmentResult> {
-    const { store, log, metrics, schedulePump, onFatal } = this.#options;
+    const { store, log, schedulePump, onFatal } = this.#options;
     await this.#finishCompaction(signal);
     this.#checkOpen();
     await unlessAborted(signal, store.flush().then(schedulePump, onFatal));
@@ -159,14 +159,7 @@ export class Defragmenter {
     await this.#checkSpace(inUseBytes, isAutomatic);
     this.#checkOpen();
     log.info('defragmenting the store', { sizeBytes: beforeBytes, inUseBytes, isAutomatic });
-    let progress: PassProgress | undefined;
-    const onProgress = (latest: PassProgress): void => {
-      progress = latest;
-    };
-    const endTask = metrics.tasks.begin('defragmentation', () => progress);
-    await store
-      .defragment({ signal, pause: () => this.#pause(signal), onProgress })
-      .finally(endTask);
+    await this.#copy(signal);
     this.#checkOpen();
     return { beforeBytes, afterBytes: store.size().dbSizeBytes };
   }
@@ -218,13 +211,24 @@ export class Defragmenter {
     aborter.abort(new Error('not enough disk space: the disk is nearly full; free disk space'));
   }
 
-  #pause(signal: AbortSignal): Promise<void> | undefined {
-    const { clock, throttle } = this.#options;
-    if (clock.nowMs() - this.#sliceBeganMs < SLICE_MS) return undefined;
-    const paused = new Promise<void>((resolve) => throttle.after(PAUSE_MS, resolve));
-    return unlessAborted(signal, paused).then(() => {
-      this.#sliceBeganMs = clock.nowMs();
+  #copy(signal: AbortSignal): Promise<void> {
+    const { store, clock, throttle } = this.#options;
+    let sliceBeganMs = 0;
+    const runner = new PassRunner(this.#options, {
+      kind: 'defragmentation',
+      pause: (next) => {
+        if (clock.nowMs() - sliceBeganMs < SLICE_MS) return next();
+        throttle.after(PAUSE_MS, () => {
+          sliceBeganMs = clock.nowMs();
+          next();
+        });
+      },
     });
+    onAbort(signal, runner.end);
+    // The store takes the step itself, and fails the copy when it is closed or the signal aborts.
+    const proceed = (): void => {};
+    const pause = (at: PassPosition): Promise<void> => runner.step(at, proceed, proceed);
+    return store.defragment({ signal, pause }).finally(runner.end);
   }
 }
 

@@ -79,7 +79,6 @@ export class MemberMaintenance {
     const isUrgent = (): boolean =>
       this.#alarms.known.some(({ kind }) => kind === AlarmKind.Corrupt);
     this.#hash = new BackgroundHash({ ...options, isUrgent });
-    options.metrics.tasks.begin('hash-check', () => this.#hash.progress);
     this.#check = new HashCheck({
       ...options,
       hash: this.#hash,

@@ -14,17 +14,16 @@ import {
   SCRUB_STEP_BYTES_MAX,
   STORE_CONFIRM_MS,
 } from '../../../include/node.ts';
-import type { Clock } from '../../base/clock.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import type { Store } from '../../kvstore/store.ts';
+import { type PassHost, PassRunner } from '../read/pass-runner.ts';
 
 /** Milliseconds after a system error until the scrub continues. */
 const RETRY_MS = 10_000;
 
 /** What a Scrub needs from its member. */
-export type ScrubOptions = {
+export type ScrubOptions = PassHost & {
   readonly store: Pick<Store, 'scrub' | 'corruption' | 'confirm'>;
-  readonly clock: Pick<Clock, 'nowMs'>;
   readonly log: Log;
   /** Milliseconds between scrubs. 0 disables them. */
   readonly scrubMs: number;
@@ -46,6 +45,7 @@ export class Scrub {
   readonly #startedMs: number;
   #isConfirmed = false;
   #position = SCRUB_BEGIN;
+  #runner: PassRunner;
   /** When the next scrub begins, or when the current one began. */
   #beginMs: number;
   #readBytes = 0;
@@ -55,6 +55,7 @@ export class Scrub {
 
   constructor(options: ScrubOptions) {
     this.#options = options;
+    this.#runner = new PassRunner(options);
     this.#startedMs = options.clock.nowMs();
     this.#beginMs = this.#startedMs + Math.min(options.scrubMs, SCRUB_FIRST_MS);
   }
@@ -74,31 +75,31 @@ export class Scrub {
       void store.confirm();
     }
     if (scrubMs === 0 || nowMs < this.#beginMs || store.corruption() !== undefined) return;
-    if (nowMs < this.#pausedUntilMs) return;
+    if (nowMs < this.#pausedUntilMs || this.#runner.isWaiting) return;
     const dueBytes = ((nowMs - this.#beginMs) / 1_000) * SCRUB_BYTES_PER_SECOND;
-    let stepBytes = Math.min(dueBytes - this.#readBytes, SCRUB_STEP_BYTES_MAX);
-    while (stepBytes > 0) {
-      const readBytes = this.#step();
-      if (readBytes === 0) return;
-      stepBytes -= readBytes;
-    }
+    const stepBytes = Math.min(dueBytes - this.#readBytes, SCRUB_STEP_BYTES_MAX);
+    const step = (): void => this.#step(stepBytes);
+    if (stepBytes > 0) void this.#runner.step(this.#position, step, () => {});
   }
 
-  /** Verifies one leaf page. Returns the bytes read, or 0 if there is nothing more to do now. */
-  #step(): number {
+  /** Verifies leaf pages. It stops at the end of their table, because the next is not fetched. */
+  #step(stepBytes: number): void {
+    const { table } = this.#position;
+    const untilBytes = this.#readBytes + stepBytes;
     try {
-      const { next, readBytes } = this.#options.store.scrub(this.#position);
-      this.#readBytes += readBytes;
-      if (next === undefined) this.#end();
-      this.#position = next ?? SCRUB_BEGIN;
-      return next === undefined ? 0 : readBytes;
+      while (this.#readBytes < untilBytes && this.#position.table === table) {
+        const { next, readBytes } = this.#options.store.scrub(this.#position);
+        this.#readBytes += readBytes;
+        this.#position = next ?? SCRUB_BEGIN;
+        if (next === undefined) return this.#end();
+        if (readBytes === 0) return;
+      }
     } catch (cause) {
-      if (cause instanceof StoreCorruption) return 0;
+      if (cause instanceof StoreCorruption) return;
       // A file that cannot be opened or read is no proof of corruption. A flush reports a lost one.
       if (codeOf(cause) === undefined) throw cause;
       this.#options.log.warn('scrub interrupted', { reason: messageOf(cause) });
       this.#pausedUntilMs = this.#options.clock.nowMs() + RETRY_MS;
-      return 0;
     }
   }
 
@@ -107,6 +108,7 @@ export class Scrub {
     const nowMs = clock.nowMs();
     const tookSeconds = Math.round((nowMs - this.#beginMs) / 1_000);
     log.info('store scrubbed', { readBytes: this.#readBytes, tookSeconds });
+    this.#runner = new PassRunner(this.#options);
     this.#count += 1;
     this.#endedMs = nowMs;
     this.#readBytes = 0;

@@ -14,6 +14,7 @@ import { PendingLeaseChanges } from '../leases/pending-lease-changes.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import type { FlowControl, Responder } from '../respond/responder.ts';
 import { type ColdRead, ColdReads } from './cold-reads.ts';
+import { PassRunner } from './pass-runner.ts';
 import { type Read, type ReadIndexQueue, type Round, UNTIMED } from './read-index-queue.ts';
 import {
   type ReadContext,
@@ -96,7 +97,10 @@ export class ReadServer {
     const { clock, metrics, schedulePump } = this.#options;
     const beganMs = clock.nowMs();
     const onHashed = (): void => metrics.clientHashes.observe((clock.nowMs() - beganMs) / 1_000);
-    serveHash(this.#context, responder, id, revision, { tasks: metrics.tasks, onHashed });
+    // LongReads paces and cancels it, so that many hashes take no more time than other reads.
+    const host = { store: this.#context.store, clock, metrics, isOpen: () => true };
+    const runner = new PassRunner(host, { kind: 'hash' });
+    serveHash(this.#context, responder, id, revision, { runner, onHashed });
     schedulePump();
   }
 

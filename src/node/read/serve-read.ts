@@ -4,7 +4,6 @@
  */
 
 import {
-  type HashResult,
   type KeySpan,
   type LongRead,
   NO_RANGE_END,
@@ -42,10 +41,10 @@ import { listBytes } from '../../rpc/codecs/reply-parts.ts';
 import type { Lessor } from '../leases/lessor.ts';
 import type { PendingLeaseChanges } from '../leases/pending-lease-changes.ts';
 import type { V2Clock } from '../leases/v2-clock.ts';
-import type { LongTasks } from '../metrics/long-tasks.ts';
 import type { FlowControl, Responder } from '../respond/responder.ts';
 import { authorize } from '../state-machine/authorize.ts';
 import { isLongRead, type LongReads } from './long-reads.ts';
+import type { PassRunner } from './pass-runner.ts';
 import type { Read, Round } from './read-index-queue.ts';
 
 /** What serving reads needs from the member. */
@@ -351,19 +350,17 @@ export function serveHash(
   responder: Responder,
   id: number,
   revision: number,
-  metrics: { readonly tasks: LongTasks; readonly onHashed: () => void },
+  { runner, onHashed }: { readonly runner: PassRunner; readonly onHashed: () => void },
 ): void {
-  let progress: LongRead<HashResult>['progress'];
-  const endTask = metrics.tasks.begin('hash', () => progress?.());
   const begin = () => {
     const begun = member.store.beginHash(revision);
-    if (isLongRead(begun)) progress = begun.progress;
-    return begun;
+    if (!isLongRead(begun)) return begun;
+    return { ...begun, fetching: () => runner.reach(begun.position?.()) };
   };
   member.longReads.add(responder, id, begin, (result) => {
-    endTask();
+    runner.end();
     if (typeof result === 'number') return responder.reject(id, result, undefined);
-    metrics.onHashed();
+    onHashed();
     const { revision: hashRevision, compactRevision, hash } = result;
     respond(member, responder, id, FrameType.HashKv, { hashRevision, compactRevision, hash });
   });

@@ -17,11 +17,12 @@ import {
   SNAPSHOT_STREAMS_MAX,
   type SnapshotTotals,
 } from '../../../include/rpc.ts';
-import { type Clock, sleep } from '../../base/clock.ts';
+import type { Clock } from '../../base/clock.ts';
 import type { Store } from '../../kvstore/store.ts';
 import type { MemoryPressure } from '../maintenance/memory-pressure.ts';
 import type { Throttle } from '../maintenance/throttle.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
+import { type PassHost, PassRunner } from '../read/pass-runner.ts';
 import {
   BACKUP_LIMITS,
   type SnapshotView,
@@ -58,15 +59,13 @@ export type SnapshotSink = {
 };
 
 /** What SnapshotExports needs from its member. */
-export type SnapshotExportsOptions = {
+export type SnapshotExportsOptions = PassHost & {
   readonly store: Store;
   readonly clock: Clock;
   readonly throttle: Throttle;
   readonly pressure: Pick<MemoryPressure, 'runLargeTask'>;
   readonly metrics: NodeMetrics;
   readonly quotaBytes: number;
-  /** Returns whether the store may be used now. */
-  readonly isOpen: () => boolean;
   readonly onFatal: (cause: unknown) => void;
 };
 
@@ -139,7 +138,7 @@ export class SnapshotExports {
   }
 
   async #send(reader: SnapshotView, sink: SnapshotSink, hasPreview: boolean): Promise<void> {
-    const { clock, metrics } = this.#options;
+    const { clock, metrics, throttle } = this.#options;
     const beganMs = clock.nowMs();
     const passCount = hasPreview ? 2 : 1;
     let passesDone = 0;
@@ -147,63 +146,59 @@ export class SnapshotExports {
       const { doneBytes, totalBytes } = reader.progress();
       return { doneBytes: passesDone * totalBytes + doneBytes, totalBytes: passCount * totalBytes };
     };
-    const dueMs = (): number => {
-      const { doneBytes, totalBytes } = progress();
-      return beganMs + (TARGET_DURATION_MS * doneBytes) / Math.max(1, totalBytes);
+    const whenRead = (next: () => void): void => {
+      const isFull = sink.queuedBytes() >= SNAPSHOT_QUEUED_BYTES;
+      if (!isFull || sink.isClosed() || reader.isClosed) next();
+      else clock.after(FULL_PAUSE_MS, () => whenRead(next));
     };
-    const endTask = metrics.tasks.begin('backup', progress);
+    const pause = (next: () => void, stepMs?: number): void => {
+      if (stepMs === undefined) return whenRead(next);
+      const { doneBytes, totalBytes } = progress();
+      const dueMs = beganMs + (TARGET_DURATION_MS * doneBytes) / Math.max(1, totalBytes);
+      const untilDueMs = reader.isUnderPressure ? 0 : dueMs - clock.nowMs();
+      const pauseMs = Math.min(PAUSE_FACTOR * stepMs, untilDueMs);
+      throttle.whileBusy(Math.max(PAUSE_FACTOR_MIN * stepMs, pauseMs), () => whenRead(next));
+    };
+    const runner = new PassRunner(this.#options, { kind: 'backup', progress, pause });
     try {
       if (hasPreview) {
-        if ((await this.#pass(reader, sink, dueMs, true)) === undefined) return;
+        if ((await sendChunks(runner, reader, sink, true)) === undefined) return;
         passesDone = 1;
       }
       sink.sizes(reader.sizes);
-      const totals = await this.#pass(reader, sink, dueMs, false);
+      const totals = await sendChunks(runner, reader, sink, false);
       if (totals === undefined) return;
       metrics.backups.observe((clock.nowMs() - beganMs) / 1_000);
       sink.end(totals, reader.revision);
     } finally {
-      endTask();
+      runner.end();
     }
   }
+}
 
-  /**
-   * Sends all chunks once. Returns their totals, or undefined if the client has gone.
-   * @param dueMs returns the time by which the chunks so far should have been sent
-   */
-  async #pass(
-    reader: SnapshotView,
-    sink: SnapshotSink,
-    dueMs: () => number,
-    isPreview: boolean,
-  ): Promise<SnapshotTotals | undefined> {
-    const { clock, throttle, isOpen } = this.#options;
-    const totals = { bytes: 0, crc32: 0 };
-    while (!sink.isClosed()) {
-      reader.throwIfAborted();
-      if (sink.queuedBytes() >= SNAPSHOT_QUEUED_BYTES) {
-        await sleep(clock, FULL_PAUSE_MS);
-        continue;
-      }
-      await reader.readAhead();
-      if (!isOpen()) throw storeClosed();
-      const startMs = clock.nowMs();
-      const chunk = reader.next(isPreview);
-      if (chunk === undefined) return totals;
-      totals.bytes += chunk.length;
-      if (!isPreview) totals.crc32 = crc32(chunk, totals.crc32);
-      sink.chunk(chunk);
-      const nowMs = clock.nowMs();
-      const tookMs = nowMs - startMs;
-      const untilDueMs = reader.isUnderPressure ? 0 : dueMs() - nowMs;
-      const pauseMs = Math.max(
-        PAUSE_FACTOR_MIN * tookMs,
-        Math.min(PAUSE_FACTOR * tookMs, untilDueMs),
-      );
-      await new Promise<void>((resolve) => throttle.whileBusy(pauseMs, resolve));
-    }
-    return undefined;
-  }
+/** Sends all chunks once. Returns their totals, or undefined if the client has gone. */
+async function sendChunks(
+  runner: PassRunner,
+  reader: SnapshotView,
+  sink: SnapshotSink,
+  isPreview: boolean,
+): Promise<SnapshotTotals | undefined> {
+  const totals = { bytes: 0, crc32: 0 };
+  const send = (): boolean => {
+    const chunk = sink.isClosed() ? undefined : reader.next(isPreview);
+    if (chunk === undefined) return false;
+    totals.bytes += chunk.length;
+    if (!isPreview) totals.crc32 = crc32(chunk, totals.crc32);
+    sink.chunk(chunk);
+    return true;
+  };
+  while (await runner.step(reader.position(), send, failSnapshot));
+  return sink.isClosed() ? undefined : totals;
+}
+
+/** Fails a snapshot whose store is closed. */
+export function failSnapshot(): never {
+  throw storeClosed();
 }
 
 function storeClosed(): KvorumError {

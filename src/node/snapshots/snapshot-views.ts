@@ -68,10 +68,11 @@ export class SnapshotView {
   readonly applied: SnapshotReader['applied'];
   readonly revision: number;
   readonly sizes: SnapshotReader['sizes'];
-  readonly readAhead: SnapshotReader['readAhead'];
+  readonly position: SnapshotReader['position'];
   readonly progress: SnapshotReader['progress'];
   /** Whether the file has grown since the first check and exceeds the quota. */
   isUnderPressure = false;
+  isClosed = false;
   readonly #reader: SnapshotReader;
   readonly #limits: ViewLimits;
   readonly #clock: Pick<Clock, 'nowMs'>;
@@ -81,7 +82,6 @@ export class SnapshotView {
   #abortError: KvorumError | undefined;
   /** Reused, because tens of megabytes of chunks would pile up before V8 frees any. */
   readonly #buffer: Buffer = Buffer.allocUnsafeSlow(SNAPSHOT_CHUNK_BYTES);
-  #isClosed = false;
 
   constructor(
     reader: SnapshotReader,
@@ -92,18 +92,13 @@ export class SnapshotView {
     this.applied = reader.applied;
     this.revision = reader.revision;
     this.sizes = reader.sizes;
-    this.readAhead = reader.readAhead;
+    this.position = reader.position;
     this.progress = reader.progress;
     this.#reader = reader;
     this.#limits = limits;
     this.#clock = clock;
     this.#onClosed = onClosed;
     this.#progressMs = clock.nowMs();
-  }
-
-  /** @throws KvorumError SnapshotFailed if the snapshot was aborted */
-  throwIfAborted(): void {
-    if (this.#abortError !== undefined) throw this.#abortError;
   }
 
   /**
@@ -113,7 +108,7 @@ export class SnapshotView {
    * @throws KvorumError SnapshotFailed if the snapshot was aborted
    */
   next(rewinds = false): Buffer | undefined {
-    this.throwIfAborted();
+    if (this.#abortError !== undefined) throw this.#abortError;
     const chunk = this.#reader.next(this.#buffer);
     this.#progressMs = this.#clock.nowMs();
     if (chunk !== undefined) return chunk;
@@ -124,8 +119,8 @@ export class SnapshotView {
 
   /** Releases the read transaction. May be called more than once. */
   close(): void {
-    if (this.#isClosed) return;
-    this.#isClosed = true;
+    if (this.isClosed) return;
+    this.isClosed = true;
     this.#reader.close();
     this.#onClosed();
   }

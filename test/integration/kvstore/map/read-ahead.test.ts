@@ -5,7 +5,6 @@ import { crc32 } from 'node:zlib';
 import t from 'tap';
 import { SortOrder, type Store, Table } from '../../../../include/kvstore.ts';
 import { createRandom } from '../../../../src/base/random.ts';
-import { ALL_PAIRS } from '../../../../src/kvstore/map/pair-cursor.ts';
 import { ReadAhead } from '../../../../src/kvstore/map/read-ahead.ts';
 import { openStore } from '../../../../src/kvstore/store.ts';
 import { account } from '../../../support/kvstore/entries.ts';
@@ -51,6 +50,7 @@ for (const home of HOMES) {
     const { store: ahead, fetches } = await openCold(await home.create(t));
     const plain = await openStore(await home.create(t));
     const stores = [ahead, plain];
+    const sweep = new ReadAhead(ahead);
     const random = createRandom(1);
     for (let round = 1; round <= 4; round += 1) {
       writeSome(stores, round, REVISIONS / 2);
@@ -62,13 +62,13 @@ for (const home of HOMES) {
       }
       // The next compaction begins either during or after this one.
       for (let step = 0; step < 8; step += 1) {
-        if (random.below(3) > 0) await ahead.readAhead();
+        if (random.below(3) > 0) await sweep.before(ahead.sweepPosition());
         ahead.compactStep();
       }
     }
     for (;;) {
-      await ahead.readAhead();
-      t.equal(ahead.readAhead(), undefined, 'it is read once');
+      await sweep.before(ahead.sweepPosition());
+      t.equal(sweep.before(ahead.sweepPosition()), undefined, 'it is read once');
       if (!ahead.compactStep()) break;
     }
     t.ok(fetches.begun > 0);
@@ -91,9 +91,9 @@ for (const home of HOMES) {
       }
       await each.flush();
     }
-    const finish = async (reading) => {
+    const finish = async (reading, ahead?: ReadAhead) => {
       for (;;) {
-        const fetching = reading.fetching();
+        const fetching = ahead ? ahead.before(reading.position()) : reading.fetching();
         if (fetching !== undefined) fetches.awaited += 1;
         await fetching;
         const result = reading.step();
@@ -108,7 +108,7 @@ for (const home of HOMES) {
       t.ok(isDeepStrictEqual(result, await read(plain)), 'as without waiting');
       t.equal(fetches.awaited, 0, 'a store in memory waits for nothing');
     };
-    await check('a hash', (each) => finish(each.beginHash(0)));
+    await check('a hash', (each) => finish(each.beginHash(0), new ReadAhead(each)));
     for (const more of [{}, { sortOrder: SortOrder.Descend, limit: 1_500 }, { revision: 2_500 }])
       await check('a list', (each) => finish(each.beginRange(rangeOf('k', 'l', more))));
     fetches.begun = 0;
@@ -116,8 +116,9 @@ for (const home of HOMES) {
     t.equal(fetches.begun, 0, 'a list with a filter fetches no values that it may not want');
     await check('a snapshot', async (each) => {
       const reader = await each.exportSnapshot();
+      const ahead = new ReadAhead(each);
       for (let checksum = 0; ; ) {
-        const fetching = reader.readAhead();
+        const fetching = reader.position() && ahead.before(reader.position());
         if (fetching !== undefined) fetches.awaited += 1;
         await fetching;
         const chunk = reader.next();
@@ -148,9 +149,24 @@ t.test('after a failed fetch, the pass takes one step and then fetches again', a
   let isFailing = true;
   const readAhead = async (_table, { from }) => (isFailing ? from : Buffer.of(from[0] + 10));
   const ahead = new ReadAhead({ readAhead, isReadingFromDisk: () => true });
-  const before = (first) => ahead.before(Table.Keys, { ...ALL_PAIRS, from: Buffer.of(first) });
+  const before = (first) => ahead.before({ table: Table.Keys, from: Buffer.of(first) });
   await before(1);
   t.equal(before(1), undefined);
   isFailing = false;
   t.type(before(2), Promise);
+});
+
+t.test('a pass that starts again, or gets a new end, fetches again', async (t) => {
+  const fetched: number[][] = [];
+  const readAhead = async (_table, { from, to }) => void fetched.push([from[0], to[0]]);
+  const ahead = new ReadAhead({ readAhead, isReadingFromDisk: () => true });
+  const before = (from, to) =>
+    ahead.before({ table: Table.Keys, from: Buffer.of(from), to: Buffer.of(to) });
+  await before(1, 5);
+  await before(3, 5);
+  t.strictSame(fetched.splice(0), [[1, 5]]);
+  await before(2, 5);
+  t.strictSame(fetched.splice(0), [[2, 5]]);
+  await before(2, 9);
+  t.strictSame(fetched.splice(0), [[2, 9]]);
 });

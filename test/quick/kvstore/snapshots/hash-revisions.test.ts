@@ -144,7 +144,7 @@ t.test('a hash outlasts compactions that have removed nothing yet', async (t) =>
   const parts = [];
   let result = begun.step();
   for (; result === undefined; result = begun.step()) {
-    const { doneBytes, totalBytes } = begun.progress();
+    const { doneBytes, totalBytes } = begun.position().progress;
     parts.push(doneBytes / totalBytes);
     applyPut(store, 'k1', 'later');
     compact(store, store.revision());

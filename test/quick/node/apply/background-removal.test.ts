@@ -21,13 +21,17 @@ function createStore(state) {
     isCompactionAwaited: () => state.isAwaited,
     isHalted: () => false,
     sweptBytes: () => 1_000 * state.steps.length,
-    readAhead: () => {
-      if (state.isRead) return undefined;
-      return new Promise<void>((resolve) => {
-        state.arrive = () => {
-          state.isRead = true;
-          resolve();
-        };
+    isReadingFromDisk: () => true,
+    // A new end makes the sweep fetch again.
+    sweepPosition: () => ({
+      table: 0,
+      from: Buffer.of(0),
+      to: Buffer.from(`${state.compactions}`),
+    }),
+    readAhead: async () => {
+      if (state.isRead) return;
+      await new Promise<void>((resolve) => {
+        state.arrive = resolve;
       });
     },
   } as unknown as Store;

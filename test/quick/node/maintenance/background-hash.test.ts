@@ -3,6 +3,7 @@
 import t from 'tap';
 import { ErrorCode } from '../../../../include/rpc.ts';
 import { BackgroundHash } from '../../../../src/node/maintenance/background-hash.ts';
+import { NodeMetrics } from '../../../../src/node/metrics/node-metrics.ts';
 import { ManualClock } from '../../../support/rpc/manual-clock.ts';
 import { until } from '../../../support/wait.ts';
 
@@ -34,6 +35,7 @@ function createHash() {
       compactRevision: () => state.compactRevision,
     },
     clock,
+    metrics: new NodeMetrics(),
     throttle: { after },
     isOpen: () => state.isOpen,
     isUrgent: () => state.isUrgent,

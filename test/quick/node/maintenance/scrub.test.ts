@@ -1,5 +1,6 @@
 /** The store scrub: its rate, its schedule, and what stops it. */
 
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import t from 'tap';
 import { SCRUB_BEGIN, StoreCorruption } from '../../../../include/kvstore.ts';
 import { NO_LOG } from '../../../../include/log.ts';
@@ -25,6 +26,7 @@ function createStore(pages: number, isDamaged = false) {
   };
   return {
     state,
+    isReadingFromDisk: () => false,
     corruption: () => state.damage,
     confirm: async () => {
       state.confirmed += 1;
@@ -47,7 +49,8 @@ function createScrub(store: ReturnType<typeof createStore>, scrubMs: number) {
   const time = { nowMs: 1_000 };
   const events: string[] = [];
   const log = { ...NO_LOG, info: (event: string) => void events.push(event) };
-  const scrub = new Scrub({ store, clock: { nowMs: () => time.nowMs }, log, scrubMs });
+  const clock = { nowMs: () => time.nowMs };
+  const scrub = new Scrub({ store, clock, log, scrubMs, isOpen: () => true });
   const run = (forMs: number): void => {
     for (let ms = 0; ms < forMs; ms += TICK_MS) {
       time.nowMs += TICK_MS;
@@ -81,6 +84,17 @@ t.test('one tick reads at most SCRUB_STEP_BYTES_MAX', async (t) => {
   const before = store.state.reads;
   run(TICK_MS);
   t.ok(store.state.reads - before <= SCRUB_STEP_BYTES_MAX / PAGE_BYTES + 1);
+});
+
+t.test('a scrub of a cold store waits for its pages, and then takes one step', async (t) => {
+  const pages = Promise.withResolvers<undefined>();
+  const cold = { isReadingFromDisk: () => true, readAhead: () => pages.promise };
+  const store = { ...createStore(100_000), ...cold };
+  createScrub(store, 100).run(1_000);
+  t.equal(store.state.reads, 0);
+  pages.resolve(undefined);
+  await nextTurn();
+  t.equal(store.state.reads, Math.ceil((SCRUB_BYTES_PER_SECOND * TICK_MS) / 1_000 / PAGE_BYTES));
 });
 
 t.test('corruption stops the scrub', async (t) => {

@@ -45,7 +45,7 @@ function createExports(chunkMs = 0, sizeBytes = 1_000) {
         applied: APPLIED,
         revision: 7,
         sizes: [{ pairCount: 1, sizeBytes }],
-        readAhead: () => undefined,
+        position: () => undefined,
         next: () => {
           clock.advance(chunkMs);
           doneBytes += 1_000;
