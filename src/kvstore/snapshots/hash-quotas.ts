@@ -24,11 +24,11 @@ export function hashQuotas(record: QuotaRecord, hash: number): number {
 export function* hashWithQuotas(pace: StepBudget): Steps<HashResult | ErrorCode> {
   const { quotaTable, revision } = pace.state();
   quotaTable.frozen = undefined;
-  if (!hasLimits(quotaTable)) return yield* hashRevisions(pace, 0);
+  if (!hasLimits(quotaTable)) return yield* hashRevisions(pace, revision);
   const copies = quotaTable.quotas.map((quota) => ({ ...quota }));
   const frozen = { revision, table: createQuotaTable(copies, quotaTable.rateLimits) };
   quotaTable.frozen = frozen;
-  const result = yield* hashRevisions(pace, 0);
+  const result = yield* hashRevisions(pace, revision);
   if (pace.state().quotaTable.frozen !== frozen) return ErrorCode.Cancelled;
   quotaTable.frozen = undefined;
   if (typeof result === 'number') return result;

@@ -20,7 +20,7 @@ import { isSweepHeld, isSwept } from '../writes/compaction.ts';
 
 /**
  * Computes the CRC-32 of all revisions up to `requested`, in order.
- * @param requested a revision; 0 for the current one
+ * @param requested a revision; 0 for the current one, as of a restart if it has been compacted
  * @param passesHolds whether to omit the revisions that a held sweep will remove, instead of
  * waiting
  */
@@ -29,10 +29,11 @@ export function* hashRevisions(
   requested: number,
   passesHolds: boolean = false,
 ): Steps<HashResult | ErrorCode> {
-  const revision = requested > 0 ? requested : pace.state().revision;
+  let revision = requested > 0 ? requested : pace.state().revision;
   for (;;) {
     const state = pace.state();
     const { compactRevision } = state;
+    if (requested <= 0 && revision < compactRevision) revision = state.revision;
     if (revision < compactRevision) return ErrorCode.Compacted;
     if (revision > state.revision) return ErrorCode.FutureRevision;
     const isReady = isSwept(state) || (passesHolds && isSweepHeld(state));

@@ -4,7 +4,7 @@
  *
  *   step --> more to delete: pause, next step
  *        --> more to compact: ahead of its pace or of the flushes? a later pump continues
- *                             a hash check runs? likewise
+ *                             a hash runs? likewise
  *                             else pause, wait for the pages, next step
  */
 
@@ -97,15 +97,15 @@ export class BackgroundRemoval {
 
   #isSweepDue(): boolean {
     const { store, clock } = this.#options;
-    if (this.#sweep.isWaiting || store.isSweepHeld() || this.#isSweepPaused()) return false;
     if (store.compactedPhysically() >= store.compactRevision()) return false;
+    if (this.#sweep.isWaiting || store.isSweepHeld() || this.#isSweepPaused()) return false;
     return store.isCompactionAwaited() || this.#pacer.isDue(clock.nowMs());
   }
 
   #isSweepPaused(): boolean {
-    const { store, isHashing } = this.#options;
+    const { store, metrics, isHashing } = this.#options;
     if (store.deletions.count() > 0 || store.isFlushFullOfRemovals()) return true;
-    return isHashing() && !store.isCompactionAwaited();
+    return (isHashing() || metrics.tasks.has('hash')) && !store.isCompactionAwaited();
   }
 
   readonly #compactStep = (): boolean => {

@@ -39,6 +39,11 @@ export class LongTasks {
     return () => void this.#tasks.delete(task);
   }
 
+  /** Returns whether a task of this kind has begun and not ended. */
+  has(kind: TaskKind): boolean {
+    return [...this.#tasks].some((task) => task.kind === kind);
+  }
+
   /** Measures and logs the tasks. Call it regularly, and only while the store may be used. */
   tick(nowMs: number, log: Log): void {
     for (const task of this.#tasks) {

@@ -99,8 +99,8 @@ export class ReadServer {
     const onHashed = (): void => metrics.clientHashes.observe((clock.nowMs() - beganMs) / 1_000);
     // LongReads paces and cancels it, so that many hashes take no more time than other reads.
     const host = { store: this.#context.store, clock, metrics, isOpen: () => true };
-    const runner = new PassRunner(host, { kind: 'hash' });
-    serveHash(this.#context, responder, id, revision, { runner, onHashed });
+    const beginPass = (): PassRunner => new PassRunner(host, { kind: 'hash' });
+    serveHash(this.#context, responder, id, revision, { beginPass, onHashed });
     schedulePump();
   }
 

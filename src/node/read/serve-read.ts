@@ -344,21 +344,31 @@ export function serveLeaseList(member: ReadContext, responder: Responder, id: nu
   );
 }
 
-/** Hashes the key-value history, then responds. @param onHashed called before the response */
+/**
+ * Hashes the key-value history, then responds. A compaction waits for a hash that has begun, so
+ * that does not wait for its client.
+ * @param onHashed called before the response
+ */
 export function serveHash(
   member: ReadContext,
   responder: Responder,
   id: number,
   revision: number,
-  { runner, onHashed }: { readonly runner: PassRunner; readonly onHashed: () => void },
+  { beginPass, onHashed }: { readonly beginPass: () => PassRunner; readonly onHashed: () => void },
 ): void {
+  let runner: PassRunner | undefined;
+  const flow: FlowControl = {
+    isGone: (readId) => responder.isGone(readId),
+    isFull: () => runner === undefined && responder.isFull(),
+  };
   const begin = () => {
     const begun = member.store.beginHash(revision);
     if (!isLongRead(begun)) return begun;
-    return { ...begun, fetching: () => runner.reach(begun.position?.()) };
+    runner = beginPass();
+    return { ...begun, fetching: () => runner!.reach(begun.position?.()) };
   };
-  member.longReads.add(responder, id, begin, (result) => {
-    runner.end();
+  member.longReads.add(flow, id, begin, (result) => {
+    runner?.end();
     if (typeof result === 'number') return responder.reject(id, result, undefined);
     onHashed();
     const { revision: hashRevision, compactRevision, hash } = result;

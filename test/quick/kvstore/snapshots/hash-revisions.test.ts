@@ -119,6 +119,22 @@ t.test('hashing fails if its revision is compacted meanwhile', async (t) => {
   t.equal(result, ErrorCode.Compacted);
 });
 
+t.test('a hash without a revision moves on if a compaction removes that revision', async (t) => {
+  for (const hasQuotas of [false, true]) {
+    const store = await openStore(createMemoryLocation(), STEPPED_LIMITS);
+    fill(store, 11);
+    while (store.deletions.step() || store.compactStep());
+    const begun = store.beginHash(0, hasQuotas);
+    applyPut(store, 'b', '1');
+    compact(store, store.revision());
+    while (store.compactStep());
+    let result = begun.step();
+    while (result === undefined) result = begun.step();
+    if (hasQuotas) t.equal(result, ErrorCode.Compacted, 'a hash check keeps its revision');
+    else t.strictSame(result, hash(store, store.revision()));
+  }
+});
+
 t.test('a hash waits for the sweep, as a physical compaction does', async (t) => {
   const store = await openStore(createMemoryLocation(), STEPPED_LIMITS);
   for (let count = 0; count < 30; count += 1) applyPut(store, 'k', `v${count}`);
