@@ -1,7 +1,7 @@
 /**
  * Records what a release offers and writes, into test/support/released/NAME/:
  *
- *   node test/programs/record-release.ts 0.2
+ *   node test/programs/record-release.ts 0.9
  *
  * Everything recorded is produced by that release's own code. An existing record is never replaced.
  */
@@ -20,34 +20,29 @@ import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { gzipSync } from 'node:zlib';
 import t, { type Test } from 'tap';
-import { PermissionType } from '../../include/auth.ts';
-import type { Client } from '../../include/client.ts';
 import { createCluster } from '../support/cluster/processes.ts';
-import {
-  COMPACTED_REVISION,
-  READER_LOGIN,
-  ROOT_LOGIN,
-  readContents,
-} from '../support/released/contents.ts';
+import { ROOT_LOGIN, readContents } from '../support/released/contents.ts';
+import { type Killed, killCluster, killDowngrade } from '../support/released/killed-cluster.ts';
 import { loggedEvents } from '../support/released/log-events.ts';
 import { pipedOutput } from '../support/released/piped-output.ts';
 import {
+  DOWNGRADE,
+  PREVIOUS,
   RELEASE_NAMES,
   RELEASES,
   recordPath,
   releasesSince,
 } from '../support/released/releases.ts';
 import { runningSurface } from '../support/released/running-surface.ts';
+import { writeKeys, writeNewerParts } from '../support/released/writes.ts';
 import { ROOT, unpackRelease } from '../support/upgrade/releases.ts';
-
-/** Long enough that no recorded lease expires during a test. */
-const LEASE_SECONDS = 1_000_000;
 
 const release = RELEASE_NAMES.find((name) => name === process.argv[2]);
 if (release === undefined) throw new Error(`give one of ${RELEASE_NAMES.join(', ')}`);
 const hasAuth = release !== '0.1';
 const hasBackups = releasesSince('0.3').includes(release);
-const { directory, program, library, terminal } = await unpackRelease(release);
+const unpacked = await unpackRelease(release);
+const { directory, program, library, terminal } = unpacked;
 const { connect }: typeof import('../../src/kvorum.ts') = await import(library);
 
 async function run(args: readonly string[], cwd: string): Promise<string> {
@@ -69,6 +64,11 @@ function record(name: string, create: (t: Test) => Promise<void>): void {
   if (!existsSync(recordPath(release!, name))) t.test(name, create);
 }
 
+/** Like `record`, for what is kept only of the previous release. */
+function recordInterface(name: string, create: (t: Test) => Promise<void>): void {
+  if (release === PREVIOUS) record(name, create);
+}
+
 /** Data files are mostly zeros. */
 function saveCompressed(folder: string, cwd: string, pattern: string): void {
   for (const name of globSync(pattern, { cwd })) {
@@ -78,38 +78,14 @@ function saveCompressed(folder: string, cwd: string, pattern: string): void {
   }
 }
 
-async function writeKeys(client: Client): Promise<void> {
-  for (let count = 0; count < 8; count += 1) await client.put('counter', String(count));
-  await client.compact(COMPACTED_REVISION, { physical: true });
-  await client.put('app/text', 'grüße 世界\n');
-  await client.put('app/empty', '');
-  await client.put(Buffer.from([0, 1, 0xfe, 0xff]), Buffer.from([0xff, 0, 0x80]));
-  await client.put('several pages', 'abcdefghij'.repeat(900));
-  await client.txn({ then: ['a', 'b', 'c'].map((name) => ({ put: `txn/${name}`, value: name })) });
-  await client.delete('txn/b');
-  const { id } = await client.grantLease(LEASE_SECONDS);
-  for (const name of ['a', 'b']) await client.put(`leased/${name}`, name, { lease: id });
-  await client.grantLease(LEASE_SECONDS + 1);
-}
-
-async function writeNewerParts(client: Client): Promise<void> {
-  for (const length of [1_901, 3_000]) await client.put('k'.repeat(length), 'long key');
-  await client.v2.put('/dir/file', 'v2 value');
-  await client.v2.put('/empty', '', { directory: true });
-  await client.v2.post('/queue', 'in order');
-  for (const { user, password } of [ROOT_LOGIN, READER_LOGIN]) {
-    await client.addUser(user, { password });
-    await client.addRole(user);
-    await client.grantRole(user, user);
-  }
-  await client.grantPermission('reader', 'app/', { prefix: true, type: PermissionType.Read });
-  await client.grantPermission('reader', 'app/empty', { type: PermissionType.Read, denies: true });
-  await client.enableAuth();
+function saveCluster(folder: string, { directory, contents }: Killed): void {
+  saveCompressed(folder, directory, '{nodes.conf,node-?/**/*}');
+  save(join(folder, 'contents.json.gz'), gzipSync(JSON.stringify(contents)));
 }
 
 t.setTimeout(900_000);
 
-record('surface.json', async (t) => {
+recordInterface('surface.json', async (t) => {
   const { runCommand } = await import(terminal);
   const surface = await runningSurface(t, program, {
     directory,
@@ -118,11 +94,10 @@ record('surface.json', async (t) => {
   saveJson('surface.json', surface);
 });
 
-record('events.json', async () => saveJson('events.json', loggedEvents(directory)));
+recordInterface('events.json', async () => saveJson('events.json', loggedEvents(directory)));
 
-record('piped.json', async (t) => {
-  const { commands } = JSON.parse(readFileSync(recordPath(release, 'surface.json'), 'utf8'));
-  saveJson('piped.json', await pipedOutput(t, program, (word) => commands.includes(word)));
+recordInterface('piped.json', async (t) => {
+  saveJson('piped.json', await pipedOutput(t, program));
 });
 
 record('files', async (t) => {
@@ -163,8 +138,15 @@ record('files', async (t) => {
   save('files/contents.json.gz', gzipSync(JSON.stringify({ saved, crashed })));
 });
 
-record('programs', async () => {
-  if (!releasesSince('0.3').includes(release)) return;
+record('cluster', async (t) => saveCluster('cluster', await killCluster(t, release, unpacked)));
+
+if (release === DOWNGRADE.from) {
+  record(DOWNGRADE.folder, async (t) => {
+    saveCluster(DOWNGRADE.folder, await killDowngrade(t, unpacked));
+  });
+}
+
+recordInterface('programs', async () => {
   const input = execFileSync('git', ['archive', RELEASES[release].commit, 'examples'], {
     cwd: ROOT,
   });

@@ -10,6 +10,9 @@ export const READER_LOGIN = { user: 'reader', password: 'reader password' };
 /** The recorded history is compacted up to this revision. */
 export const COMPACTED_REVISION = 5;
 
+/** A recorded cluster's leader has a put of this key at the end of its log, and nobody else. */
+export const UNACKNOWLEDGED_KEY = 'unacknowledged';
+
 /** Parts of the contents by name. Bytes are latin1 text, so that a difference is readable. */
 export type Contents = Readonly<Record<string, unknown>>;
 

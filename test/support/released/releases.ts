@@ -1,4 +1,4 @@
-/** The earlier releases, whose programs must keep working and whose data must keep opening. */
+/** The earlier releases, whose data must keep opening. */
 
 import { join } from 'node:path';
 
@@ -20,6 +20,12 @@ export type ReleaseName = keyof typeof RELEASES;
 
 /** The names of all earlier releases, oldest first. */
 export const RELEASE_NAMES = Object.keys(RELEASES) as ReleaseName[];
+
+/** The release whose members, clients and programs must keep working. */
+export const PREVIOUS: ReleaseName = RELEASE_NAMES.at(-1)!;
+
+/** The recorded cluster that was killed in the middle of a downgrade. */
+export const DOWNGRADE = { from: '0.9', to: '0.3', folder: 'downgrade' } as const;
 
 /** Returns the path of a file that `test/programs/record-release.ts` recorded from a release. */
 export function recordPath(name: ReleaseName, ...file: readonly string[]): string {
