@@ -126,8 +126,7 @@ t.test('members are spread over zones and learn their own, unless the user decid
   ]);
   t.equal(env[0].valueFrom.fieldRef.fieldPath, `metadata.labels['${topologyKey}']`);
   t.equal(zonesOf('zoneSpread=required').spread[0].whenUnsatisfiable, 'DoNotSchedule');
-  const off = zonesOf('zoneSpread=none,image.tag=0.3.0');
-  t.strictSame([off.spread, off.env], [undefined, []]);
+  t.equal(zonesOf('zoneSpread=none').spread, undefined);
   const own = zonesOf(
     `topologySpreadConstraints[0].topologyKey=${topologyKey}`,
     'extraEnv[0].name=KVORUM_ZONE,extraEnv[0].value=a',
@@ -146,15 +145,18 @@ t.test('a setting changes only the pod template, and keeps its text', async (t) 
   t.strictSame(overridden, ['LOG_LEVEL","value":"debug"}']);
 });
 
-t.test('the objects that earlier charts named are still there', async (t) => {
-  const objects = render(OWN_TLS, 'config.log-level=warn');
-  const settings = parse(objects['ConfigMap/db-kvorum'].data['db-kvorum-2.yaml']);
-  t.has(settings, { replicas: 3, 'client-port': 2379, 'log-level': 'warn' });
+t.test('the scale Jobs are hooks, which a full stop can leave out', async (t) => {
+  const objects = render(OWN_TLS);
   const hookOf = (job: string) => objects[`Job/${job}`].metadata.annotations['helm.sh/hook'];
   t.strictSame(['db-kvorum-scale', 'db-kvorum-scale-1'].map(hookOf), [
     'pre-upgrade',
     'pre-rollback',
   ]);
+  const { stdout } = helm('template', 'db', CHART, '--set', OWN_TLS, '--no-hooks');
+  t.notMatch(stdout, 'kind: Job', 'nothing else needs a running member');
+  const { spec } = objects['StatefulSet/db-kvorum'];
+  t.equal(spec.podManagementPolicy, 'Parallel', 'no pod waits for another to be ready');
+  t.equal(spec.persistentVolumeClaimRetentionPolicy, undefined, 'the volumes outlive the set');
 });
 
 t.test('with gitOps there are no hooks, and two renders are equal', async (t) => {
@@ -220,13 +222,9 @@ t.test('without TLS and authentication there are no Secrets', async (t) => {
   t.equal(objects['PodDisruptionBudget/db-kvorum'].spec.maxUnavailable, 1);
 });
 
-t.test('a force has a token, and only an image of 0.3 waits for DNS caches', async (t) => {
+t.test('a force has a token', async (t) => {
   const objects = render(OWN_TLS, 'forceNewCluster=db-kvorum-0');
   t.match(settingsOf(objects), { 'force-new-cluster': 'true', 'force-token': /^revision-1-\d+$/ });
-  t.equal(objects['StatefulSet/db-kvorum'].spec.minReadySeconds, 0);
-  const old = render(OWN_TLS, 'image.tag=0.3.0');
-  t.equal(old['StatefulSet/db-kvorum'].spec.minReadySeconds, 30);
-  t.notMatch(JSON.stringify(old), /--check-config|--pods-file|--drain/);
 });
 
 t.test('unknown and contradictory values are rejected', async (t) => {

@@ -1,8 +1,3 @@
-{{/*
-`helm upgrade --reuse-values` omits the defaults of values that the installed chart lacks, so all
-templates must work without the values that chart 0.3 did not have.
-*/}}
-
 {{/* The name of the StatefulSet, and the prefix of all other objects. */}}
 {{- define "kvorum.name" -}}
 {{- $app := .Values.nameOverride | default "kvorum" -}}

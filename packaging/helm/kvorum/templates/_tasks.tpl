@@ -15,12 +15,7 @@ volumes:
 {{- define "kvorum.taskContainer" -}}
 {{ include "kvorum.container" . }}
 {{- $resources := dict "requests" (dict "cpu" "50m" "memory" "128Mi") "limits" (dict "cpu" "1" "memory" "256Mi") }}
-resources: {{ (.Values.tasks).resources | default $resources | toJson }}
-{{- end -}}
-
-{{/* "true" for an image of release 0.3, which lacks --check-config, --pods-file and --drain. */}}
-{{- define "kvorum.isOldImage" -}}
-{{ if regexMatch "^v?0\\.3\\b" (toString .Values.image.tag) }}true{{ end }}
+resources: {{ .Values.tasks.resources | default $resources | toJson }}
 {{- end -}}
 
 {{/* The container that validates the new settings, with the image and files of a member. */}}
@@ -28,13 +23,9 @@ resources: {{ (.Values.tasks).resources | default $resources | toJson }}
 - name: check
   {{- include "kvorum.taskContainer" . | nindent 2 }}
   args:
-    {{- if include "kvorum.isOldImage" . }}
-    - version
-    {{- else }}
     {{- include "kvorum.serverArgs" . | nindent 4 }}
     - --replicas={{ .Values.replicas }}
     - --check-config
-    {{- end }}
   env:
     {{- include "kvorum.serverEnv" (set (pick . "Values" "Release" "Chart") "isCheck" true) | nindent 4 }}
     {{- with .Values.extraEnv }}
@@ -56,10 +47,8 @@ resources: {{ (.Values.tasks).resources | default $resources | toJson }}
     - {{ .Values.replicas | quote }}
     - --peer-urls={{ first $peers }}
     - --command-timeout=60s
-    {{- if not (include "kvorum.isOldImage" .) }}
     - --pods-file=/etc/kvorum/config/pods
     - --drain
-    {{- end }}
   env:
     {{- /* The Service works while DNS has old addresses, and the pods' names while none is ready. */}}
     - name: KVORUM_ENDPOINTS

@@ -35,7 +35,7 @@
 {{- if and .Values.forceToken (not .Values.forceNewCluster) }}
 {{- fail "forceToken has no effect without forceNewCluster" }}
 {{- end }}
-{{- if and (.Values.prometheusRule).enabled (not .Values.serviceMonitor.enabled) }}
+{{- if and .Values.prometheusRule.enabled (not .Values.serviceMonitor.enabled) }}
 {{- fail "prometheusRule.enabled needs serviceMonitor.enabled, whose metrics the alerts select" }}
 {{- end }}
 {{- if and (hasKey .Values "enabled") (not .Values.enabled) }}

@@ -1,4 +1,4 @@
-{{- if (.Values.dashboard).enabled }}
+{{- if .Values.dashboard.enabled }}
 {{- $labels := .Values.dashboard.labels | default (dict "grafana_dashboard" "1") }}
 apiVersion: v1
 kind: ConfigMap

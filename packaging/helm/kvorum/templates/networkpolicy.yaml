@@ -1,4 +1,4 @@
-{{- if (.Values.networkPolicy).enabled }}
+{{- if .Values.networkPolicy.enabled }}
 {{- $namespace := list (dict "podSelector" dict) }}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy

@@ -1,4 +1,4 @@
-{{- if (.Values.prometheusRule).enabled }}
+{{- if .Values.prometheusRule.enabled }}
 {{- /* Each release alerts on its own members only. */}}
 {{- $own := printf "job=%q, namespace=%q" (include "kvorum.metricsJob" .) .Release.Namespace }}
 apiVersion: monitoring.coreos.com/v1

@@ -1,7 +1,7 @@
 {{- include "kvorum.validate" . }}
 {{- $name := include "kvorum.name" . }}
 {{- $fixed := dict "kvorum/peers" (include "kvorum.peers" .) "kvorum/persistence" (toJson .Values.persistence) }}
-{{- $delay := ternary .Values.shutdownDelaySeconds 3 (hasKey .Values "shutdownDelaySeconds") | int }}
+{{- $delay := int .Values.shutdownDelaySeconds }}
 {{- $selector := dict "matchLabels" (include "kvorum.selector" . | fromYaml) }}
 {{- $affinity := deepCopy .Values.affinity }}
 {{- if and (ne .Values.antiAffinity "none") (not (hasKey $affinity "podAntiAffinity")) }}
@@ -12,13 +12,13 @@
 {{- end }}
 {{- $zoneLabel := "topology.kubernetes.io/zone" }}
 {{- $spread := .Values.topologySpreadConstraints | default list }}
-{{- $zoneSpread := .Values.zoneSpread | default "preferred" }}
+{{- $zoneSpread := .Values.zoneSpread }}
 {{- range $spread }}{{ if eq (toString .topologyKey) $zoneLabel }}{{ $zoneSpread = "none" }}{{ end }}{{ end }}
 {{- if ne $zoneSpread "none" }}
 {{- $otherwise := ternary "DoNotSchedule" "ScheduleAnyway" (eq $zoneSpread "required") }}
 {{- $spread = append $spread (dict "maxSkew" 1 "topologyKey" $zoneLabel "whenUnsatisfiable" $otherwise "labelSelector" $selector) }}
 {{- end }}
-{{- $setsZone := empty (include "kvorum.isOldImage" .) }}
+{{- $setsZone := true }}
 {{- range .Values.extraEnv }}{{ if eq .name "KVORUM_ZONE" }}{{ $setsZone = false }}{{ end }}{{ end }}
 apiVersion: apps/v1
 kind: StatefulSet
@@ -29,8 +29,7 @@ spec:
   serviceName: {{ $name }}-peers
   # No pod is ready without a majority, so they must start together. Updates still go one by one.
   podManagementPolicy: Parallel
-  {{- /* Members of release 0.3 find a replaced pod only after DNS caches have expired. */}}
-  minReadySeconds: {{ max .Values.minReadySeconds (ternary 0 30 (empty (include "kvorum.isOldImage" .))) }}
+  minReadySeconds: {{ int .Values.minReadySeconds }}
   selector:
     matchLabels:
       {{- include "kvorum.selector" . | nindent 6 }}
