@@ -10,6 +10,7 @@ import { runCommand } from '../support/cluster/processes.ts';
 import { Deployment, endpointOf, type Server } from '../support/lifecycle/deployment.ts';
 import { clientFlags, GUEST_USER, MODES, ROOT_USER } from '../support/lifecycle/security.ts';
 import { keepTemporaryFilesInMemory } from '../support/memory-directory.ts';
+import { PREVIOUS } from '../support/released/releases.ts';
 import { needsHistory, unpackRelease } from '../support/upgrade/releases.ts';
 import { nextPoll, until } from '../support/wait.ts';
 
@@ -56,7 +57,7 @@ async function found(cluster: Deployment, program: string): Promise<void> {
     },
     { tls: operator.tls },
   );
-  await cluster.write('by 0.2');
+  await cluster.write('by the previous release');
 }
 
 async function upgrade(cluster: Deployment): Promise<void> {
@@ -141,11 +142,11 @@ let previousRelease: Promise<{ readonly program: string }> | undefined;
 
 for (const mode of MODES) {
   t.test(`a cluster with ${mode.name} keeps its data and protection`, needsHistory(), async (t) => {
-    previousRelease ??= unpackRelease('0.2');
+    previousRelease ??= unpackRelease(PREVIOUS);
     const cluster = await Deployment.create(t, mode);
     await found(cluster, (await previousRelease).program);
     const founders = [...cluster.members];
-    await cluster.step(t, 'a rolling upgrade from 0.2', () => upgrade(cluster));
+    await cluster.step(t, `a rolling upgrade from ${PREVIOUS}`, () => upgrade(cluster));
     await cluster.step(t, 'a restart', () => restart(cluster));
     await cluster.step(t, 'a join', (t) => joinMember(t, cluster));
     await cluster.step(t, 'a replacement', () => replace(cluster));

@@ -1,4 +1,4 @@
-/** The library, the command line and the types of each earlier release, against today's code. */
+/** The library, the command line and the types of the previous release, against today's code. */
 
 import { spawnSync } from 'node:child_process';
 import { globSync, readFileSync, writeFileSync } from 'node:fs';
@@ -12,7 +12,7 @@ import {
   startCluster,
 } from '../support/cluster/processes.ts';
 import { exportedNames } from '../support/released/exported-names.ts';
-import { RELEASE_NAMES, type ReleaseName, releasesSince } from '../support/released/releases.ts';
+import { PREVIOUS } from '../support/released/releases.ts';
 import { needsHistory, ROOT, type Unpacked, unpackRelease } from '../support/upgrade/releases.ts';
 
 /** Objects that only kvorum creates. They gain members, so a program's own copy is not checked. */
@@ -23,9 +23,6 @@ const HANDLES = ['Client', 'EmbeddedNode', 'Raft'];
  * which is only ever an argument.
  */
 const NO_RESULTS = ['Machine', 'Raft', 'RaftEvent', 'Ready', 'createRaft', 'ready'];
-
-/** The releases that have been unpacked. */
-const releases = new Map<ReleaseName, Unpacked>();
 
 t.setTimeout(600_000);
 
@@ -52,17 +49,11 @@ async function useLibrary(t: Test, { library }: Unpacked, follower: string): Pro
   t.equal((await client.members()).members.length, 3);
   await t.rejects(client.revokeLease(1n), { code: old.ErrorCode.LeaseNotFound });
   await runCommand(['--endpoints', follower, 'quota', 'set', 'full/', '--bytes=1']);
-  // Libraries before 0.4 have no code for a quota.
-  const code = old.ErrorCode.QuotaExceeded ?? old.ErrorCode.NoSpace;
+  const code = old.ErrorCode.QuotaExceeded;
   await t.rejects(client.put('full/a', ''), { code, message: /"full\/"/ });
 }
 
-async function useCommands(
-  t: Test,
-  { program }: Unpacked,
-  cluster: ProcessCluster,
-  release: ReleaseName,
-): Promise<void> {
+async function useCommands(t: Test, { program }: Unpacked, cluster: ProcessCluster): Promise<void> {
   const how = { cwd: cluster.directory, program };
   const old = (line: string, input = '') =>
     runCommand(['--endpoints', cluster.endpoints[0]!, ...line.split(' ')], { ...how, input });
@@ -78,12 +69,7 @@ async function useCommands(
     cwd: how.cwd,
   });
   const { code, errorOutput } = await old('snapshot status new.backup');
-  if (releasesSince('0.3').includes(release)) {
-    t.equal(code, 0, `it reads today's backup: ${errorOutput}`);
-    return;
-  }
-  t.not(code, 0);
-  t.match(errorOutput, /it has format 2, this kvorum knows 1/, "it names a newer backup's format");
+  t.equal(code, 0, `it reads today's backup: ${errorOutput}`);
 }
 
 /** Restores the backup that useCommands saved as the read-only copy of a migration. */
@@ -193,10 +179,6 @@ const EXTENDING = `
 
 /** Writes the code that must compile into a release's directory, and returns its files. */
 async function writeTypeChecks({ directory }: Unpacked): Promise<string[]> {
-  // These internals of 0.3 use the types of a former dependency, and are no part of its API.
-  for (const path of globSync(join(directory, 'src/backup/target/{s3,s3-session}.ts'))) {
-    writeFileSync(path, `// @ts-nocheck\n${readFileSync(path, 'utf8')}`);
-  }
   const files: string[] = [];
   for (const entry of ['kvorum', 'raft']) {
     files.push(join(directory, `check-${entry}.ts`));
@@ -213,12 +195,9 @@ async function writeTypeChecks({ directory }: Unpacked): Promise<string[]> {
   return files;
 }
 
-/** Compiles the code of all releases as one project, so that today's source is checked once. */
-async function checkTypes(t: Test): Promise<void> {
-  const files = [join(ROOT, 'src/gateway/ui/files.d.ts')];
-  for (const unpacked of releases.values()) files.push(...(await writeTypeChecks(unpacked)));
-  t.strictSame([...releases.keys()], RELEASE_NAMES, 'every release is checked');
-  const project = join(releases.get('0.1')!.directory, 'tsconfig.json');
+async function checkTypes(t: Test, unpacked: Unpacked): Promise<void> {
+  const files = [join(ROOT, 'src/gateway/ui/files.d.ts'), ...(await writeTypeChecks(unpacked))];
+  const project = join(unpacked.directory, 'tsconfig.json');
   writeFileSync(
     project,
     JSON.stringify({ extends: join(ROOT, 'tsconfig.json'), include: [], files }),
@@ -230,20 +209,13 @@ async function checkTypes(t: Test): Promise<void> {
   t.strictSame({ status, stdout }, { status: 0, stdout: '' });
 }
 
-for (const release of RELEASE_NAMES) {
-  t.test(`programs of ${release} still work`, needsHistory(), async (t) => {
-    const unpacked = await unpackRelease(release);
-    releases.set(release, unpacked);
-    const cluster = await startCluster(t);
-    await cluster.untilVersion([0, 1, 2], PROTOCOL_VERSION);
-    const follower = cluster.endpoints[((await cluster.leader()).nodeId + 1) % 3]!;
-    await t.test('its library works through a follower', (t) => useLibrary(t, unpacked, follower));
-    await t.test('its command line works', (t) => useCommands(t, unpacked, cluster, release));
-    // 0.1 has no permissions, and so no code for a denied write.
-    if (releasesSince('0.2').includes(release)) {
-      await t.test('a copy says why it rejects a write', (t) => writeToCopy(t, unpacked, cluster));
-    }
-  });
-}
-
-t.test('code written for the types of each release compiles', needsHistory(), checkTypes);
+t.test(`programs of ${PREVIOUS} still work`, needsHistory(), async (t) => {
+  const unpacked = await unpackRelease(PREVIOUS);
+  const cluster = await startCluster(t);
+  await cluster.untilVersion([0, 1, 2], PROTOCOL_VERSION);
+  const follower = cluster.endpoints[((await cluster.leader()).nodeId + 1) % 3]!;
+  await t.test('its library works through a follower', (t) => useLibrary(t, unpacked, follower));
+  await t.test('its command line works', (t) => useCommands(t, unpacked, cluster));
+  await t.test('a copy says why it rejects a write', (t) => writeToCopy(t, unpacked, cluster));
+  await t.test('code written for its types compiles', (t) => checkTypes(t, unpacked));
+});

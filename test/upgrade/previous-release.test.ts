@@ -5,7 +5,7 @@
 
 import t from 'tap';
 import { PROGRAM } from '../support/program.ts';
-import { RELEASE_NAMES } from '../support/released/releases.ts';
+import { PREVIOUS } from '../support/released/releases.ts';
 import { commandCases } from '../support/upgrade/comparison/commands.ts';
 import { differences, parseOutput } from '../support/upgrade/comparison/differences.ts';
 import { libraryCases } from '../support/upgrade/comparison/library.ts';
@@ -16,6 +16,7 @@ import { needsHistory, ROOT, unpackRelease } from '../support/upgrade/releases.t
 /** The cases whose result has changed on purpose, and why the old one was wrong. */
 const CORRECTED: readonly (readonly [cases: RegExp, reason: string])[] = [
   [/^root: createNode\(\)$/, 'a clean stop leaves a file, which distinguishes it from a crash'],
+  [/downgrade( enable| validate|\(\))/, 'the only target is the previous release'],
 ];
 
 /** What has no case that succeeds, so that only its errors are compared. */
@@ -28,8 +29,6 @@ const ONLY_ERRORS = [
   // A session's ID is a log index, which varies.
   'session end',
 ];
-
-const PREVIOUS = RELEASE_NAMES.at(-1)!;
 
 t.setTimeout(900_000);
 

@@ -1,4 +1,4 @@
-/** A cluster of an earlier release is upgraded, downgraded and upgraded again, under load. */
+/** A cluster of the previous release is upgraded, downgraded and upgraded again, under load. */
 
 import { readdirSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
@@ -7,7 +7,7 @@ import { DowngradeAction } from '../../include/kvstore.ts';
 import { PROTOCOL_VERSION } from '../../include/rpc.ts';
 import { findLost, startLoad } from '../support/cluster/load.ts';
 import { createCluster, runCommand } from '../support/cluster/processes.ts';
-import { RELEASES, type ReleaseName, releasesSince } from '../support/released/releases.ts';
+import { PREVIOUS, RELEASES } from '../support/released/releases.ts';
 import { needsHistory, unpackRelease } from '../support/upgrade/releases.ts';
 import { nextPoll, until } from '../support/wait.ts';
 
@@ -18,9 +18,9 @@ const REQUEST_MS = 120_000;
 
 t.setTimeout(900_000);
 
-async function roundTrip(t: Test, release: ReleaseName): Promise<void> {
-  const { program: older } = await unpackRelease(release);
-  const { protocolVersion } = RELEASES[release];
+async function roundTrip(t: Test): Promise<void> {
+  const { program: older } = await unpackRelease(PREVIOUS);
+  const { protocolVersion } = RELEASES[PREVIOUS];
   const cluster = await createCluster(t, { flags: ['--backup-target', 'backups'] });
   await Promise.all(IDS.map((id) => cluster.start(id, [], {}, older)));
   await cluster.untilVersion(IDS, protocolVersion);
@@ -77,8 +77,8 @@ async function roundTrip(t: Test, release: ReleaseName): Promise<void> {
   for (const id of IDS) t.strictSame(await findLost(cluster.client([id], REQUEST_MS), load), []);
 }
 
-for (const release of releasesSince('0.3')) {
-  t.test(`a round trip from ${release} keeps every write and the history`, needsHistory(), (t) =>
-    roundTrip(t, release),
-  );
-}
+t.test(
+  `a round trip from ${PREVIOUS} keeps every write and the history`,
+  needsHistory(),
+  roundTrip,
+);

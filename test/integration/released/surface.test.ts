@@ -1,11 +1,11 @@
-/** Everything that an earlier release offered is still there. */
+/** Everything that the previous release offered is still there. */
 
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import t from 'tap';
 import { runCommand } from '../../support/commands/fake-terminal.ts';
 import { PROGRAM } from '../../support/program.ts';
-import { RELEASE_NAMES, type ReleaseName, recordPath } from '../../support/released/releases.ts';
+import { PREVIOUS, recordPath } from '../../support/released/releases.ts';
 import { runningSurface } from '../../support/released/running-surface.ts';
 import type { Surface } from '../../support/released/surface.ts';
 
@@ -15,9 +15,7 @@ const LAST_FLAG = '--no-such-flag';
 /** The codes of warnings that have become errors. The changelog names them. */
 const REMOVED = ['KVORUM_UNKNOWN_OPTION', 'KVORUM_UPDATE_GUESSES'];
 
-function recorded(release: ReleaseName): Surface {
-  return JSON.parse(readFileSync(recordPath(release, 'surface.json'), 'utf8'));
-}
+const recorded: Surface = JSON.parse(readFileSync(recordPath(PREVIOUS, 'surface.json'), 'utf8'));
 
 /** Returns whether the parser itself, not just completion or help, knows a command's flag. */
 async function isParsed(commandAndFlag: string): Promise<boolean> {
@@ -31,23 +29,19 @@ t.test('no command, flag, variable, route, metric or export has disappeared', as
     directory: resolve(import.meta.dirname, '../../..'),
     run: async (args) => (await runCommand(args)).out,
   });
-  for (const release of RELEASE_NAMES) {
-    for (const [kind, names] of Object.entries(recorded(release))) {
-      const present = new Set(today[kind as keyof Surface]);
-      // A command's own flag may have become a global one.
-      const isGlobal = (name: string) => kind === 'flags' && present.has(name.split(' ').at(-1)!);
-      const missing = names.filter((name) => !present.has(name) && !isGlobal(name));
-      t.ok(names.length > 0, `${kind} of ${release} are on record`);
-      const removed = REMOVED.filter((name) => names.includes(name));
-      t.strictSame(missing, removed, `${kind} of ${release}`);
-    }
-  }
+  const missing = Object.entries(recorded).flatMap(([kind, names]) => {
+    t.ok(names.length > 0, `${kind} are on record`);
+    const present = new Set(today[kind as keyof Surface]);
+    // A command's own flag may have become a global one.
+    const isGlobal = (name: string) => kind === 'flags' && present.has(name.split(' ').at(-1)!);
+    return names.filter((name) => !present.has(name) && !isGlobal(name));
+  });
+  t.strictSame(missing.sort(), REMOVED.toSorted());
 });
 
 t.test('the parser accepts every released flag', async (t) => {
-  const flags = new Set(RELEASE_NAMES.flatMap((release) => recorded(release).flags));
   const rejected = [];
-  for (const flag of flags) {
+  for (const flag of recorded.flags) {
     const line = flag.startsWith('-') ? `get ${flag}` : flag;
     const isHelp = /(^| )(-h|--help|--version)$/.test(flag);
     if (!isHelp && !(await isParsed(line))) rejected.push(flag);

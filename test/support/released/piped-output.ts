@@ -22,23 +22,15 @@ const SCRIPT = [
   ...['rate-limit list', 'rate-limit list -w json', 'usage', 'usage -w json'],
 ];
 
-/**
- * Runs the script against a node of the same program.
- *
- * @param hasCommand whether the program has a command, given its first word
- */
-export async function pipedOutput(
-  t: Test,
-  program: string,
-  hasCommand: (word: string) => boolean,
-): Promise<PipedOutput> {
+/** Runs the script against a node of the same program. */
+export async function pipedOutput(t: Test, program: string): Promise<PipedOutput> {
   const [port] = await freePorts(1);
   const cluster = await createCluster(t, { size: 1, attributes: [`client=${port}`] });
   const node = await cluster.start(0, [], {}, program);
   await node.logged('gateway started');
   await cluster.untilVersion([0], (await cluster.leader()).protocolVersion);
   const forms: Record<string, string[]> = {};
-  for (const line of SCRIPT.filter((each) => hasCommand(each.split(' ')[0]!))) {
+  for (const line of SCRIPT) {
     const args = ['--endpoints', node.endpoint, '--command-timeout=60s', ...line.split(' ')];
     const { code, output, errorOutput } = await runCommand(args, {
       cwd: cluster.directory,

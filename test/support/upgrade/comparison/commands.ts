@@ -6,7 +6,6 @@
 import { join } from 'node:path';
 import { Readable, Writable } from 'node:stream';
 import { DowngradeAction } from '../../../../include/kvstore.ts';
-import { protocolVersionOf } from '../../../../include/release.ts';
 import type { NamedCommand } from '../../../../src/commands/line/command.ts';
 import { FORMATS } from '../../../../src/commands/line/settings.ts';
 import { tokenizeShellLine } from '../../../../src/commands/line/shell-tokenizer.ts';
@@ -107,8 +106,10 @@ const SCRIPTS: Readonly<Record<string, Script>> = {
   'move-leader': { lines: ['move-leader 0'] },
   'downgrade enable': { after: cancelDowngrade },
   'downgrade cancel': {
-    before: ({ root }) =>
-      root.downgrade({ action: DowngradeAction.Enable, version: protocolVersionOf('0.4') }),
+    before: async ({ root }) => {
+      const { protocolVersion } = await root.status();
+      await root.downgrade({ action: DowngradeAction.Enable, version: protocolVersion - 1 });
+    },
     after: cancelDowngrade,
   },
   status: FIGURES,
