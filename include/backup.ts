@@ -141,7 +141,6 @@ export type SourceCluster = {
   readonly clusterId: bigint;
   /** For a restored cluster, the id that its member list implies; otherwise 0. */
   readonly bornId: bigint;
-  readonly clusterVersion: number;
   /** The cluster's random incarnation, which differs even between clusters with the same id. */
   readonly incarnation: number;
   /** The incarnations of the members' data directories. */

@@ -43,7 +43,7 @@ export async function spoolSnapshot(options: SpoolOptions): Promise<SpooledSnaps
   const summary = new SnapshotSummary();
   let timeMs = 0;
   async function* content(): AsyncIterable<Uint8Array> {
-    const format = new SnapshotFileWriter(cluster.clusterVersion);
+    const format = new SnapshotFileWriter();
     yield* format.begin(cluster.clusterId);
     for (let bytes = await source.readSnapshot(); bytes; bytes = await source.readSnapshot()) {
       timeMs ||= clock.wallMs();

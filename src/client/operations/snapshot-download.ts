@@ -21,7 +21,6 @@ import {
   PROTOCOL_VERSION,
   type SnapshotSaveReply,
   type StatusReply,
-  supports,
 } from '../../../include/rpc.ts';
 import { onAbort } from '../../base/abort.ts';
 import type { Clock, Timer } from '../../base/clock.ts';
@@ -33,10 +32,15 @@ import type { Connection } from '../../rpc/connections/connection.ts';
 import { dial, type OpenStream } from '../../rpc/connections/dial.ts';
 import { CONNECTION_TICK_MS, DOWNLOAD_LIMITS } from '../../rpc/connections/limits.ts';
 import { FlushQueue } from '../../rpc/frames/flush-queue.ts';
-import { beginLogin, type Credentials, endLogin, LOGIN_ID } from '../routing/credentials.ts';
+import {
+  beginLogin,
+  type Credentials,
+  endLogin,
+  LOGIN_ID,
+  withPrincipal,
+} from '../routing/credentials.ts';
 import type { Endpoint } from '../routing/endpoint.ts';
 import type { HistoryGuard } from '../routing/history-guard.ts';
-import { supportsFrame } from '../routing/protocol-compatibility.ts';
 import { SnapshotFileWriter } from './snapshot-file.ts';
 
 /** The ids of the requests on the connection. */
@@ -87,7 +91,7 @@ export async function downloadSnapshot(
 ): Promise<SavedSnapshot> {
   signal?.throwIfAborted();
   const { clock } = options;
-  const download = new Download(options, consume, format, serializable);
+  const download = new Download(options, consume, format ?? new SnapshotFileWriter(), serializable);
   const stopListening = signal && onAbort(signal, () => download.fail(signal.reason));
   const timer =
     timeoutMs === undefined ? undefined : clock.after(timeoutMs, () => download.timeOut());
@@ -108,14 +112,12 @@ class Download {
   readonly saved: Promise<SavedSnapshot>;
   readonly #options: DownloadOptions;
   readonly #consume: ChunkConsumer;
-  /** The caller's format, or kvorum's own once the cluster's version is known. */
-  #file: SnapshotFormat | undefined;
+  readonly #file: SnapshotFormat;
   readonly #isSerializable: boolean;
   /** Until when the linearizable read is repeated. */
   #readDueMs = 0;
   #readTimer: Timer | undefined;
   #clusterId = 0n;
-  #hasPreview = false;
   #isBegun = false;
   #resolve: (saved: SavedSnapshot) => void = () => {};
   /** Fails the download. Only the first reason is reported. */
@@ -130,7 +132,7 @@ class Download {
   constructor(
     options: DownloadOptions,
     consume: ChunkConsumer,
-    file: SnapshotFormat | undefined,
+    file: SnapshotFormat,
     isSerializable: boolean,
   ) {
     const { endpoint, dialTimeoutMs, clock, openStream } = options;
@@ -219,14 +221,11 @@ class Download {
 
   #request(id: number, request: AsRequest['request']): void {
     const { principal } = this.#options;
-    const { writer } = this.connection;
-    const hasPrincipal = principal !== undefined && supportsFrame(this.connection, FrameType.As);
-    writeRequest(writer, id, hasPrincipal ? { type: FrameType.As, principal, request } : request);
+    writeRequest(this.connection.writer, id, withPrincipal(principal, request));
   }
 
   /** Records the cluster ID for the file header, and sends the next request. */
-  #handleStatus({ clusterId, clusterVersion }: StatusReply): void {
-    this.#file ??= new SnapshotFileWriter(clusterVersion);
+  #handleStatus({ clusterId }: StatusReply): void {
     this.#clusterId = clusterId;
     this.#readDueMs = this.#options.clock.nowMs() + MEMBER_TIMEOUT_MS;
     if (this.#isSerializable) this.#requestSnapshot();
@@ -251,23 +250,21 @@ class Download {
   }
 
   #requestSnapshot(): void {
-    const version = this.connection.hello?.version ?? 0;
-    this.#hasPreview = this.#file!.preview !== undefined && supports(version, 'snapshot-preview');
-    const body = this.#hasPreview ? ({ hasPreview: true } as const) : {};
+    const body = this.#file.preview === undefined ? {} : ({ hasPreview: true } as const);
     this.#request(SAVE_ID, { type: FrameType.SnapshotSave, body });
   }
 
-  /** Writes the file header once. Nodes of an older release send no table sizes. */
+  /** Writes the file header once. */
   #start(sizes: readonly TableSize[]): void {
     if (this.#isBegun) return;
     this.#isBegun = true;
-    this.#deliver(() => this.#file!.begin(this.#clusterId, sizes));
+    this.#deliver(() => this.#file.begin(this.#clusterId, sizes));
   }
 
   #chunk(bytes: Buffer): void {
-    if (this.#hasPreview && !this.#isBegun) {
+    if (this.#file.preview !== undefined && !this.#isBegun) {
       this.#deliver(() => {
-        this.#file!.preview!(this.#clusterId, bytes);
+        this.#file.preview!(this.#clusterId, bytes);
         return [];
       });
       return;
@@ -275,7 +272,7 @@ class Download {
     this.#streamBytes += bytes.length;
     this.#checksum = crc32(bytes, this.#checksum);
     this.#start([]);
-    this.#deliver(() => this.#file!.chunk(bytes));
+    this.#deliver(() => this.#file.chunk(bytes));
   }
 
   #end(reply: SnapshotSaveReply): void {
@@ -284,8 +281,8 @@ class Download {
       return this.fail(new KvorumError(ErrorCode.SnapshotFailed, reason));
     }
     const { clusterId, nodeId, revision } = reply;
-    this.#deliver(() => this.#file!.end()).then(() => {
-      this.#resolve({ clusterId, nodeId, revision, sizeBytes: this.#file!.sizeBytes });
+    this.#deliver(() => this.#file.end()).then(() => {
+      this.#resolve({ clusterId, nodeId, revision, sizeBytes: this.#file.sizeBytes });
     }, this.fail);
   }
 

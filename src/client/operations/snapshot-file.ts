@@ -16,7 +16,7 @@
 import { createHash, type Hash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import type { SnapshotFormat } from '../../../include/client.ts';
-import { ErrorCode, KvorumError, PROTOCOL_VERSION, supports } from '../../../include/rpc.ts';
+import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 
 /**
  * The newest format version. It covers the layout and everything that the stream may hold, so that
@@ -51,21 +51,12 @@ export class SnapshotFileWriter implements SnapshotFormat {
   readonly #hash: Hash = createHash('sha256');
   /** Bytes produced so far. */
   sizeBytes = 0;
-  readonly #version: number;
-
-  /**
-   * @param clusterVersion of the source. A cluster that is not fully upgraded, or was downgraded,
-   *   gets the format that its older release can restore.
-   */
-  constructor(clusterVersion: number = PROTOCOL_VERSION) {
-    this.#version = supports(clusterVersion, 'snapshot-format-2') ? SNAPSHOT_FILE_VERSION : 1;
-  }
 
   /** Returns the file header. */
   begin(clusterId: bigint): Buffer[] {
     const head = Buffer.alloc(SNAPSHOT_HEADER_BYTES);
     MAGIC.copy(head);
-    head.writeUInt32BE(this.#version, 8);
+    head.writeUInt32BE(SNAPSHOT_FILE_VERSION, 8);
     head.writeBigUInt64BE(clusterId, 12);
     head.writeUInt32BE(crc32(head.subarray(0, 20)), 20);
     return [this.#add(head)];

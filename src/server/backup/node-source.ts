@@ -31,7 +31,6 @@ export function createNodeSource(feed: ChangeFeed, clock: Pick<Clock, 'nowMs'>):
         incarnations && {
           clusterId: member.options.clusterId,
           bornId: member.cluster.standing.bornId,
-          clusterVersion: member.store.clusterVersion(),
           incarnation: incarnations.cluster,
           directories: incarnations.members.map(({ incarnation }) => incarnation),
           ancestors: feed.ancestors(),

@@ -223,7 +223,6 @@ export class ModelCluster {
       describe: async () => ({
         clusterId: 1n,
         bornId: 0n,
-        clusterVersion: PROTOCOL_VERSION,
         incarnation: this.incarnation,
         directories: [this.incarnation],
         ancestors: this.ancestors,

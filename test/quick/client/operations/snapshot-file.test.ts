@@ -53,16 +53,12 @@ for (const [name, bytes, message] of wrongHeads) {
   });
 }
 
-t.test('a backup has the format that the oldest possible member can restore', async (t) => {
-  for (const [clusterVersion, format] of [
-    [2, 1],
-    [5, 1],
-    [6, 2],
-  ] as const) {
-    const [bytes] = new SnapshotFileWriter(clusterVersion).begin(0xabcn);
-    t.equal(bytes!.readUInt32BE(8), format, `cluster version ${clusterVersion}`);
-    t.equal(decodeSnapshotHeader(bytes!), 0xabcn);
-  }
+t.test('a backup is written in format 2, and one in format 1 is still read', async (t) => {
+  const [bytes] = new SnapshotFileWriter().begin(0xabcn) as [Buffer];
+  t.equal(bytes.readUInt32BE(8), 2);
+  bytes.writeUInt32BE(1, 8);
+  bytes.writeUInt32BE(crc32(bytes.subarray(0, 20)), 20);
+  t.equal(decodeSnapshotHeader(bytes), 0xabcn);
 });
 
 t.test('a backup in a newer format is reported as newer, not as corrupt', async (t) => {
