@@ -79,7 +79,6 @@ export type MemberRole = {
   /** NO_NODE for a joining server. */
   readonly nodeId: NodeId;
   readonly openStream: OpenStream;
-  readonly appliesTo: (endpoint: Endpoint) => boolean;
 };
 
 /** How a link connects. */
@@ -304,7 +303,7 @@ export class Link {
     const { host: address, port } = this.endpoint;
     const { clock, flushQueue, guard, options } = this.#owner;
     const { memberRole, dialTimeoutMs: timeoutMs } = options;
-    const member = !isAsClient && memberRole?.appliesTo(this.endpoint) ? memberRole : undefined;
+    const member = isAsClient ? undefined : memberRole;
     const hello = {
       version: PROTOCOL_VERSION,
       role: member === undefined ? ConnectionRole.Client : ConnectionRole.Member,

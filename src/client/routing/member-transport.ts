@@ -55,9 +55,7 @@ export function openMemberTransport(
   return {
     open: (address, port) =>
       isOwn(address, port) ? openOwn!() : (asClient?.open ?? openPeer)(address, port),
-    memberRole: needsRole
-      ? { nodeId, openStream: openPeer, appliesTo: ({ host, port }) => !isOwn(host, port) }
-      : undefined,
+    memberRole: needsRole ? { nodeId, openStream: openPeer } : undefined,
     close: () => {
       peers.close();
       asClient?.close();

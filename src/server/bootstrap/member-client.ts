@@ -135,12 +135,11 @@ function connectWith(
     clock,
     random: environment?.random ?? createRandom(generateSeed()),
     openStream: dialer.open,
-    memberRole: dialer.memberRole,
     onEvent: () => {},
   };
   const channel = openOwn
     ? openChannel(endpoints[0]!, options)
-    : new Router({ ...options, endpoints });
+    : new Router({ ...options, endpoints, memberRole: dialer.memberRole });
   const send = createSendRequest(channel, MEMBER_REQUEST_TIMEOUT_MS, (request) =>
     internalRequest(credentials, request as AsRequest['request']),
   );
