@@ -39,7 +39,7 @@ export async function createAuthority(name: string, validity: Validity): Promise
   const { privateKey, publicKey } = createKey();
   const { keyCertSign, cRLSign } = x509.KeyUsageFlags;
   const content: Content = {
-    subject: new x509.Name([{ CN: [name] }]),
+    subject: await subjectNamed(name),
     publicKey,
     extensions: [
       new x509.BasicConstraintsExtension(true, 0, true),
@@ -70,7 +70,7 @@ export async function issueCertificate(
   const { serverAuth, clientAuth } = x509.ExtendedKeyUsage;
   const usages = request.usages.map((usage) => (usage === 'server' ? serverAuth : clientAuth));
   const content: Content = {
-    subject: new x509.Name([{ CN: [request.commonName] }]),
+    subject: await subjectNamed(request.commonName),
     publicKey,
     extensions: [
       new x509.BasicConstraintsExtension(false, undefined, true),
@@ -111,6 +111,12 @@ export async function renewCertificate(
   return old.equal(signer)
     ? sign(content, createPrivateKey(authority.key))
     : signBy(content, authority, signer);
+}
+
+/** The library would parse a plain string as DN syntax, which turns `ci "root" job` into `root`. */
+async function subjectNamed(commonName: string): Promise<Name> {
+  const x509 = await loadLibrary();
+  return new x509.Name([{ CN: [{ utf8String: commonName }] }]);
 }
 
 /** Signs with a CA. Adds the authority key identifier and caps the expiry at the CA's. */

@@ -69,6 +69,18 @@ t.test('a certificate has the requested names, usages and validity', async (t) =
   t.strictSame(describeCertificate(authority.certificate).usages, ['authority']);
 });
 
+t.test('a name that looks like DN syntax is signed as it is, also on renewal', async (t) => {
+  for (const name of ['ci "root" job', '#0c04726f6f74', 'ro\\ot', 'a,CN=root', 'a+b', 'Zoë']) {
+    const ca = await createAuthority(name, year);
+    const node = await issueCertificate(NODE, year, ca);
+    const user = await issueCertificate({ ...ALICE, commonName: name }, year, ca);
+    const renewed = { ...user, certificate: await renewCertificate(user.certificate, year, ca) };
+    t.equal(describeCertificate(user.certificate).issuer, name);
+    t.equal(await shakeHands(t, node, user, ca.certificate), name);
+    t.equal(await shakeHands(t, node, renewed, ca.certificate), name);
+  }
+});
+
 t.test('mTLS succeeds only with the issuing CA and the right key usage', async (t) => {
   const node = await issueCertificate(NODE, year, authority);
   const alice = await issueCertificate(ALICE, year, authority);
