@@ -30,8 +30,6 @@ export type BackgroundRemovalOptions = PassHost & {
   readonly metrics: NodeMetrics;
   /** Returns false while the store has too much unflushed data. */
   readonly mayRemove: () => boolean;
-  /** Returns whether a hash check runs, which a compaction step would restart. */
-  readonly isHashing: () => boolean;
   /** Does one deletion step and returns whether more remains. */
   readonly deleteStep: () => boolean;
   /** Does one compaction step and returns whether more remains. */
@@ -103,9 +101,10 @@ export class BackgroundRemoval {
   }
 
   #isSweepPaused(): boolean {
-    const { store, metrics, isHashing } = this.#options;
+    const { store, metrics } = this.#options;
     if (store.deletions.count() > 0 || store.isFlushFullOfRemovals()) return true;
-    return (isHashing() || metrics.tasks.has('hash')) && !store.isCompactionAwaited();
+    // A step would restart the hash.
+    return metrics.tasks.has('hash', 'hash-check') && !store.isCompactionAwaited();
   }
 
   readonly #compactStep = (): boolean => {

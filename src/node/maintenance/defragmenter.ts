@@ -24,7 +24,7 @@ import { type Clock, sleep } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { DiskSpace } from '../disk/disk-space.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
-import { PassRunner } from '../read/pass-runner.ts';
+import { type PassHost, PassRunner } from '../read/pass-runner.ts';
 import type { MemoryPressure } from './memory-pressure.ts';
 import type { Throttle } from './throttle.ts';
 
@@ -39,18 +39,16 @@ const COMPACTION_POLL_MS = 10;
 const AUTO_INTERVAL_FACTOR = 5;
 
 /** What a Defragmenter needs from its member. */
-export type DefragmenterOptions = {
+export type DefragmenterOptions = PassHost & {
   readonly store: Store;
   readonly clock: Clock;
   readonly log: Log;
-  readonly metrics: Pick<NodeMetrics, 'defragmentations' | 'flushes' | 'tasks'>;
+  readonly metrics: Pick<NodeMetrics, 'defragmentations' | 'flushes'>;
   readonly throttle: Throttle;
   readonly pressure: Pick<MemoryPressure, 'runLargeTask'>;
   readonly space: Pick<DiskSpace, 'measureAvailable' | 'isLow'>;
   readonly maintenance: MaintenanceSettings;
   readonly isDiskFull: () => boolean;
-  /** Returns whether the store may be used now. */
-  readonly isOpen: () => boolean;
   readonly schedulePump: () => void;
   readonly onFatal: (cause: unknown) => void;
 };

@@ -58,7 +58,6 @@ export type MemberMaintenanceOptions = {
 export class MemberMaintenance {
   readonly fitness: Fitness;
   readonly #alarms: Alarms;
-  readonly #hash: BackgroundHash;
   readonly #check: HashCheck;
   readonly #repair: Repair;
   readonly #compactor: AutoCompactor | undefined;
@@ -78,10 +77,9 @@ export class MemberMaintenance {
     this.#quotaLog = new QuotaLog(options);
     const isUrgent = (): boolean =>
       this.#alarms.known.some(({ kind }) => kind === AlarmKind.Corrupt);
-    this.#hash = new BackgroundHash({ ...options, isUrgent });
     this.#check = new HashCheck({
       ...options,
-      hash: this.#hash,
+      hash: new BackgroundHash({ ...options, isUrgent }),
       alarms: this.#alarms,
       corruptCheckMs,
       onReport: (...check) => this.#repair.evaluateHashes(...check),
@@ -118,11 +116,6 @@ export class MemberMaintenance {
   /** Like `alarms`, plus the disk alarms of peers that do not affect this member. */
   get clusterAlarms(): readonly ReportedAlarm[] {
     return union(this.#alarms.known, this.fitness.clusterAlarms);
-  }
-
-  /** Whether the store is being hashed for a check. */
-  get isHashing(): boolean {
-    return this.#hash.isRunning;
   }
 
   /** The progress of the store scrub. */

@@ -55,7 +55,6 @@ export function createApplying(
     onFatal,
     isOpen: member.isStoreOpen,
     mayRemove: () => flushPacer.mayRemove(),
-    isHashing: () => maintenance.isHashing,
     deleteStep: () => remove(() => replies.deleteStep()),
     compactStep: () => remove(() => replies.compactStep()),
     onStep: schedulePump,

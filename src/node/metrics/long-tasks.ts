@@ -39,9 +39,9 @@ export class LongTasks {
     return () => void this.#tasks.delete(task);
   }
 
-  /** Returns whether a task of this kind has begun and not ended. */
-  has(kind: TaskKind): boolean {
-    return [...this.#tasks].some((task) => task.kind === kind);
+  /** Returns whether a task of these kinds has begun and not ended. */
+  has(...kinds: TaskKind[]): boolean {
+    return [...this.#tasks].some(({ kind }) => kinds.includes(kind));
   }
 
   /** Measures and logs the tasks. Call it regularly, and only while the store may be used. */

@@ -45,7 +45,6 @@ function createRemoval() {
     mayRemove: true,
     revision: 1,
     isAwaited: false,
-    isHashing: false,
     isFlushFull: false,
     steps: [] as string[],
     /** Completes the pending read. */
@@ -60,7 +59,6 @@ function createRemoval() {
     clock,
     throttle: new Throttle(clock, () => 0),
     metrics,
-    isHashing: () => state.isHashing,
     isOpen: () => true,
     mayRemove: () => state.mayRemove,
     deleteStep: () => {
@@ -189,15 +187,18 @@ t.test('a compaction that a client waits for is not paced', async (t) => {
 });
 
 t.test('a compaction waits for a hash check, unless a client waits for it', async (t) => {
-  const { state, sweep } = createRemoval();
-  Object.assign(state, { compactions: 2, isHashing: true });
+  const { state, metrics, sweep } = createRemoval();
+  const beginHash = () => metrics.tasks.begin('hash-check', () => undefined);
+  const endHash = beginHash();
+  state.compactions = 2;
   t.equal(await sweep(), 0);
   Object.assign(state, { deletions: 1, isRead: true });
   await sweep();
   t.strictSame(state.steps.splice(0), ['delete'], 'also after the last step of a deletion');
-  state.isHashing = false;
+  endHash();
   t.equal(await sweep(), 2);
-  Object.assign(state, { compactions: 2, isHashing: true, isAwaited: true });
+  beginHash();
+  Object.assign(state, { compactions: 2, isAwaited: true });
   t.equal(await sweep(), 4);
 });
 
