@@ -14,7 +14,6 @@ import {
   type Reply,
   type Requests,
   type RequestType,
-  supports,
 } from '../../../include/rpc.ts';
 import type { MemberLoop } from '../member/options.ts';
 import { LeaderConnection, type LeaderConnectionOwner } from './leader-connection.ts';
@@ -44,13 +43,12 @@ export async function askPeers<Type extends RequestType>(
 }
 
 function askPeer(
-  { options: { clock, transport }, store }: MemberLoop,
+  { options: { clock }, store }: MemberLoop,
   dial: DialPeer,
   { id, isOnline }: PeerStatus,
   request: AsRequest['request'],
 ): Promise<Reply | string> | string {
   if (!isOnline) return 'it is unreachable';
-  if (!supports(transport.versionOf(id), request.type)) return 'it runs an older release';
   return new Promise((resolve) => {
     const settle = (result: Reply | string): void => {
       resolve(result);

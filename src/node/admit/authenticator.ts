@@ -253,7 +253,7 @@ export class Authenticator {
       respond: () => this.#respond(responder, id, { user, authRevision, token, secret: NO_SECRET }),
       reject: (of, code, detail) => responder.reject(of, code, detail),
       redirect: (_of, to) => {
-        const forwarder = responder.forwarderTo(to.leaderId);
+        const forwarder = responder.forwarderToLeader();
         if (forwarder === undefined) return responder.redirect(id, to);
         const request = { ...envelope, request: grant };
         forwarder.forward(to.leaderId, { responder: granted, id, request, sizeBytes: 0 });

@@ -4,8 +4,7 @@
  * is served, because they may change while it waits.
  */
 
-import { CLUSTER, COPY_CHANGES_MAX, CopyAction } from '../../../include/kvstore.ts';
-import { LIMITS } from '../../../include/limits.ts';
+import { CLUSTER } from '../../../include/kvstore.ts';
 import { APPLY_BACKLOG_MAX, READS_WAITING_MAX, Role } from '../../../include/node.ts';
 import {
   type Command,
@@ -81,20 +80,11 @@ function checkCommon(member: Member, responder: Responder, request: Request): Er
   );
 }
 
-/** Checks a write against what the oldest member supports. */
+/** Checks a downgrade against the cluster's version. */
 function checkVersion(
-  { options, writes: { versions } }: Member,
+  { writes: { versions } }: Member,
   command: Command | OnceCommand,
 ): ErrorCode | 0 {
-  if (options.limits !== LIMITS && !versions.admitsFeature('larger-requests')) {
-    const rejection = checkRequest(command);
-    if (rejection !== 0) return rejection;
-  }
-  const write = command.type === FrameType.Once ? command.command : command;
-  if (write.type === FrameType.Copy && write.body.action === CopyAction.Replay) {
-    const isLarge = write.body.changes.length > COPY_CHANGES_MAX;
-    if (isLarge && !versions.admitsFeature('large-replays')) return ErrorCode.TooManyOperations;
-  }
   return command.type === FrameType.Downgrade ? versions.checkDowngrade(command.body) : 0;
 }
 

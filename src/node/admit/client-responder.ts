@@ -14,7 +14,6 @@ import {
   CLIENT_QUEUED_BYTES_PAUSE,
   ConnectionRole,
   ErrorCode,
-  type Feature,
   type ForwardedPrincipal,
   FrameType,
   KvorumError,
@@ -23,8 +22,6 @@ import {
   type Reply,
   supports,
 } from '../../../include/rpc.ts';
-import { withoutUrls } from '../../base/member-urls.ts';
-import { withoutPlacement } from '../../base/placement.ts';
 import { isWriteType } from '../../rpc/codecs/command.ts';
 import { writeCommitted, writeError, writeRedirect } from '../../rpc/codecs/connection.ts';
 import { writeReply } from '../../rpc/codecs/reply.ts';
@@ -46,17 +43,6 @@ import type { Forwarder } from './forwarder.ts';
 import type { Joiner } from './joiner.ts';
 import type { Forwarded } from './leader-connection.ts';
 import { WriteChain } from './write-chain.ts';
-
-/** The code for a client that lacks the feature, and would disconnect on an unknown code. */
-type OlderCode = { readonly feature: Feature; readonly code: ErrorCode };
-
-const OLDER_CODES: ReadonlyMap<ErrorCode, OlderCode> = new Map<ErrorCode, OlderCode>([
-  [ErrorCode.RateLimited, { feature: 'quotas', code: ErrorCode.TooManyRequests }],
-  [ErrorCode.ClientBlocked, { feature: 'quotas', code: ErrorCode.PermissionDenied }],
-  [ErrorCode.QuotaExceeded, { feature: 'quotas', code: ErrorCode.NoSpace }],
-  [ErrorCode.DowngradeHasQuotas, { feature: 'quotas', code: ErrorCode.DowngradeTargetInvalid }],
-  [ErrorCode.ReadOnlyCopy, { feature: FrameType.Copy, code: ErrorCode.PermissionDenied }],
-]);
 
 /** The parts of a member that a response may involve. */
 type Parts = {
@@ -159,10 +145,10 @@ export class ClientResponder implements Responder {
     return withFixedPrincipal(this, caller);
   }
 
-  /** Returns the forwarder, unless this client is to be redirected to that leader. */
-  forwarderTo(leader: NodeId): Forwarder | undefined {
+  /** Returns the forwarder, unless this client is to be redirected to the leader. */
+  forwarderToLeader(): Forwarder | undefined {
     const isWanted = this.wantsForwarding || this.connection.local !== undefined;
-    return isWanted && this.#forwarder?.canForwardTo(leader) ? this.#forwarder : undefined;
+    return isWanted ? this.#forwarder : undefined;
   }
 
   /**
@@ -175,7 +161,7 @@ export class ClientResponder implements Responder {
     if (this.#member.raft.role === Role.Leader) return responder;
     const { principal, claimed, from } = responder;
     const redirect = (id: number, to: Redirect): void => {
-      const forwarder = this.forwarderTo(to.leaderId);
+      const forwarder = this.forwarderToLeader();
       if (forwarder === undefined) return this.redirect(id, to);
       this.audit?.redirected(id);
       // A member without data knows no users, so it cannot name the principal.
@@ -228,11 +214,6 @@ export class ClientResponder implements Responder {
 
   /** Sends a response. Safe to call after the connection has closed. */
   respond(id: number, reply: Reply): void {
-    if (reply.type === FrameType.LeaseList && reply.body.isPartial) {
-      const version = this.connection.hello?.version ?? 0;
-      if (supports(version, 'denied-leases') && !supports(version, 'partial-leases'))
-        return this.reject(id, ErrorCode.PermissionDenied, undefined);
-    }
     this.audit?.responded(id, reply);
     if (this.#peerId !== NO_NODE) this.#sendCommit();
     this.#writeReply(id, reply);
@@ -282,15 +263,13 @@ export class ClientResponder implements Responder {
     if (code === ErrorCode.TooManyRequests) this.#member.metrics.rejectedRequests += 1;
     if (code === ErrorCode.NoLeader || code === ErrorCode.LeaderChanged) this.#chain.break();
     const text = detail ?? describeRejection(code, this.#parts.standing.conflict);
-    const older = OLDER_CODES.get(code);
-    const isUnknown = older && !supports(this.connection.hello?.version ?? 0, older.feature);
-    writeError(this.connection.writer, id, isUnknown ? older.code : code, text);
+    writeError(this.connection.writer, id, code, text);
   }
 
   redirect(id: number, to: Redirect): void {
     this.audit?.redirected(id);
     // The request arrived while this member led, so it was not kept. The retry is forwarded.
-    if (this.forwarderTo(to.leaderId)) return this.#writeError(id, ErrorCode.NoLeader, undefined);
+    if (this.forwarderToLeader()) return this.#writeError(id, ErrorCode.NoLeader, undefined);
     this.begin(id);
     this.accounting.chargeResponse(id, 0);
     writeRedirect(this.connection.writer, id, to);
@@ -308,31 +287,9 @@ export class ClientResponder implements Responder {
   }
 }
 
-/** Leaves out the fields and alarms that a client of an older release would reject as malformed. */
+/** Leaves out the flag that a client of the previous release would reject as malformed. */
 function decodableBy({ hello }: Connection, reply: Reply): Reply {
-  const version = hello?.version ?? 0;
-  if (reply.type === FrameType.MemberList || reply.type === FrameType.MemberChange) {
-    if (supports(version, 'placement')) return reply;
-    const unplaced = withoutPlacement(reply.body.configuration);
-    const configuration = supports(version, 'member-urls') ? unplaced : withoutUrls(unplaced);
-    return { ...reply, body: { ...reply.body, configuration } } as Reply;
-  }
-  if (reply.type === FrameType.Range && reply.body.filterChecksum !== undefined) {
-    if (supports(version, 'filter-checksum')) return reply;
-    return { ...reply, body: { ...reply.body, filterChecksum: undefined } };
-  }
-  if (reply.type === FrameType.LeaseList && !supports(version, 'partial-leases')) {
-    const { isPartial: _, ...body } = reply.body;
-    return { ...reply, body };
-  }
-  if (reply.type !== FrameType.Status && reply.type !== FrameType.AlarmList) return reply;
-  if (supports(version, FrameType.Copy)) return reply;
-  const body: Record<string, unknown> = {
-    ...reply.body,
-    isCopy: undefined,
-    awaitsSnapshot: undefined,
-  };
-  if (!supports(version, 'reconfiguration-check')) body.skipsReconfigurationCheck = undefined;
-  if (!supports(version, 'stalled-alarm')) body.stalled = [];
-  return { ...reply, body } as Reply;
+  if (reply.type !== FrameType.Status || supports(hello?.version ?? 0, 'fence')) return reply;
+  const { isFenced: _, ...body } = reply.body;
+  return { ...reply, body };
 }

@@ -1,15 +1,10 @@
 /** Writes the watches and v2 waits of one connection to it, and accounts for them. */
 
 import { type KeySpan, WATCH_QUEUED_BYTES_MAX, type WatchSink } from '../../../include/kvstore.ts';
-import { type ErrorCode, FrameType, type Requests, supports } from '../../../include/rpc.ts';
+import { type ErrorCode, FrameType, type Requests } from '../../../include/rpc.ts';
 import type { Clock, Timer } from '../../base/clock.ts';
 import { writeV2WaitResult } from '../../rpc/codecs/v2.ts';
-import {
-  sendWatchBatch,
-  writeWatchCancelled,
-  writeWatchEvents,
-  writeWatchNote,
-} from '../../rpc/codecs/watch.ts';
+import { sendWatchBatch, writeWatchCancelled, writeWatchNote } from '../../rpc/codecs/watch.ts';
 import type { Clients } from '../clients/clients.ts';
 import type { MemberLoop } from '../member/options.ts';
 import type { Responder } from '../respond/responder.ts';
@@ -120,9 +115,7 @@ export class ClientStreams {
         metrics.watchEvents += batch.events.length;
         const callers = accounting.watches?.callers;
         if (callers) this.#load.recordEvents(callers, watchId, batch.events);
-        const version = connection.hello?.version ?? 0;
-        if (!supports(version, FrameType.WatchRepeat)) writeWatchEvents(writer, watchId, batch);
-        else sentBatchNumber = sendWatchBatch(writer, watchId, batch, sentBatchNumber);
+        sentBatchNumber = sendWatchBatch(writer, watchId, batch, sentBatchNumber);
       },
     };
   }

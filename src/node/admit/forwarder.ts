@@ -23,7 +23,6 @@ import {
   FrameType,
   PEER_QUEUED_BYTES_MAX,
   Retry,
-  supports,
 } from '../../../include/rpc.ts';
 import type { Timer } from '../../base/clock.ts';
 import { Ring } from '../../base/ring.ts';
@@ -72,13 +71,6 @@ export class Forwarder {
       onOutcome: (forwarded, outcome, index) => this.#receive(forwarded, outcome, index),
       onEnded: (leader) => void this.#connections.delete(leader),
     };
-  }
-
-  /** Returns false if this member or the leader runs a release that cannot forward. */
-  canForwardTo(leader: NodeId): boolean {
-    const { transport, protocolVersion } = this.#member.options;
-    const version = Math.min(protocolVersion, transport.versionOf(leader) || protocolVersion);
-    return supports(version, FrameType.Committed);
   }
 
   /** Sends a request to the leader, and passes its response on. */

@@ -5,7 +5,6 @@ import {
   FrameType,
   KvorumError,
   type SnapshotSaveRequest,
-  supports,
 } from '../../../include/rpc.ts';
 import { writeSnapshotChunk, writeSnapshotSizes } from '../../rpc/codecs/snapshot.ts';
 import type { Connection } from '../../rpc/connections/connection.ts';
@@ -25,11 +24,7 @@ export function serveSnapshot(
   const sink: SnapshotSink = {
     isClosed: () => responder.isGone(id),
     queuedBytes: () => connection.queuedBytes,
-    sizes: (sizes) => {
-      const version = connection.hello?.version ?? 0;
-      if (!supports(version, FrameType.SnapshotSizes)) return;
-      writeSnapshotSizes(connection.writer, id, sizes);
-    },
+    sizes: (sizes) => writeSnapshotSizes(connection.writer, id, sizes),
     chunk: (chunk) => writeSnapshotChunk(connection.writer, id, chunk),
     end: (totals, revision) => {
       const body = { ...header(revision), ...totals };

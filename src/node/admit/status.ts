@@ -55,6 +55,7 @@ export function statusOf(member: Member): NodeStatus {
     peers: options.transport.peers(),
     ...(options.checksReconfiguration === false && { skipsReconfigurationCheck: true }),
     ...(store.copy.isFollowing() && { isCopy: true }),
+    ...(store.copy.isFenced() && { isFenced: true }),
     ...(member.snapshotWait.isLong && { awaitsSnapshot: true }),
   };
 }

@@ -44,7 +44,6 @@ export function createWritePath(
     raft,
     clock,
     metrics,
-    protocolVersion,
     proposals,
     redirect,
     schedulePump,

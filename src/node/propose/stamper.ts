@@ -12,12 +12,12 @@
  * (kvstore/writes/skip-revisions.ts), before any read or write can see their revision.
  *
  * Invariant: every write that needs a time (isDated) follows a stamp of its own term by less than
- * STAMP_INTERVAL_MS, if the member's protocol version has stamps.
+ * STAMP_INTERVAL_MS.
  */
 
 import { STAMP_INTERVAL_MS, STAMP_SKEW_MS } from '../../../include/kvstore.ts';
 import { EntryType, ProposeResult, Role } from '../../../include/node.ts';
-import { FrameType, type LoggedCommand, supports } from '../../../include/rpc.ts';
+import { FrameType, type LoggedCommand } from '../../../include/rpc.ts';
 import type { Clock } from '../../base/clock.ts';
 import * as core from '../raft/raft.ts';
 import { encodeStamp, isDated } from '../state-machine/stamp.ts';
@@ -27,8 +27,6 @@ export type StamperOptions = {
   readonly raft: core.Raft;
   /** `nowMs` is the monotonic clock. `wallMs` is the wall clock, which can jump. */
   readonly clock: Pick<Clock, 'nowMs' | 'wallMs'>;
-  /** This member's protocol version. */
-  readonly protocolVersion: number;
   /** Returns whether the store waits for a stamp to skip ahead. */
   readonly isSkipPending: () => boolean;
 };
@@ -56,14 +54,12 @@ export class Stamper {
    * @returns Accepted if the command may be proposed; otherwise why Raft rejected the stamp
    */
   stampBefore(command: LoggedCommand): ProposeResult {
-    const { raft, clock, protocolVersion } = this.#options;
+    const { raft, clock } = this.#options;
     // The store ignores stamps until the cluster version supports them, so the first write after a
     // change of that version cannot rely on an earlier stamp.
     if (command.type === FrameType.ClusterVersion) this.#stampExpiresMs = 0;
     const hasFreshStamp = raft.term === this.#stampTerm && clock.nowMs() < this.#stampExpiresMs;
-    // `protocolVersion` is this member's own. It lacks stamps only if it imitates an old release.
-    const needsStamp = !hasFreshStamp && supports(protocolVersion, 'stamps') && isDated(command);
-    if (!needsStamp) return ProposeResult.Accepted;
+    if (hasFreshStamp || !isDated(command)) return ProposeResult.Accepted;
     // The new stamp resets the offset, which would hide a jump since the last one.
     this.recordClockJump();
     return this.#appendStamp(clock.wallMs());
@@ -94,7 +90,6 @@ export class Stamper {
   #appendStamp(wallMs: number): ProposeResult {
     const { raft, clock } = this.#options;
     const nowMs = clock.nowMs();
-    // Older releases ignore the data of an Empty entry, so they can still read the log.
     const result = core.propose(raft, EntryType.Empty, encodeStamp(wallMs));
     if (result !== ProposeResult.Accepted) return result;
     this.#stampTerm = raft.term;

@@ -59,7 +59,7 @@ t.test('with auth enabled, a client is the user that its certificate names', asy
   t.equal(client.lastError?.code, ErrorCode.PermissionDenied);
 });
 
-t.test('a partial list of leases is sent as each release expects it', async (t) => {
+t.test('a partial list of leases is marked', async (t) => {
   const lone = await LoneMember.start(t);
   const root = await enableAuth(t, [lone.endpoint]);
   await addUser(root, 'ann', 'a');
@@ -77,14 +77,10 @@ t.test('a partial list of leases is sent as each release expects it', async (t) 
     const read = () => decodeReply(FrameType.LeaseList, body, 0, body.length).body.isPartial;
     return client.lastError?.code ?? read();
   };
-  t.strictSame(await Promise.all([7, 8, 9].map(list)), [
-    undefined,
-    ErrorCode.PermissionDenied,
-    true,
-  ]);
+  t.equal(await list(12), true);
 });
 
-t.test('a status has the flag of a skipped check only for clients that know it', async (t) => {
+t.test('a status has the flag of a skipped check', async (t) => {
   const lone = await LoneMember.start(t, { checksReconfiguration: false });
   const flag = async (version: number) => {
     const port = Number(lone.endpoint.split(':')[1]);
@@ -95,7 +91,7 @@ t.test('a status has the flag of a skipped check only for clients that know it',
     const { body } = client.frames[1]!;
     return decodeReply(FrameType.Status, body, 0, body.length).body.skipsReconfigurationCheck;
   };
-  t.strictSame(await Promise.all([5, 8, 9].map(flag)), [undefined, undefined, true]);
+  t.equal(await flag(12), true);
 });
 
 t.test('a client cannot send an internal command, even in a session', async (t) => {
