@@ -7,28 +7,31 @@ import type { MissingMember } from '../../../include/clients.ts';
 import { CLUSTER } from '../../../include/kvstore.ts';
 import type { PeerStatus } from '../../../include/node.ts';
 import {
-  type AsRequest,
   ErrorCode,
-  FrameType,
+  type FrameType,
   type Replies,
   type Reply,
   type Requests,
-  type RequestType,
 } from '../../../include/rpc.ts';
+import type { Codec } from '../../rpc/codecs/fields.ts';
+import { REQUESTS } from '../../rpc/codecs/request-table.ts';
+import { encodeBody } from '../../rpc/frames/encode-body.ts';
 import type { MemberLoop } from '../member/options.ts';
 import { LeaderConnection, type LeaderConnectionOwner } from './leader-connection.ts';
 
 /** Milliseconds to wait for a member. It is well below a client's default timeout. */
 const PEER_TIMEOUT_MS = 3_000;
 
+type PeerRequest = Requests[typeof FrameType.Clients | typeof FrameType.ClientControl];
+
 /** Dials a member in the Member role. */
 export type DialPeer = LeaderConnectionOwner['dial'];
 
 /** Returns the other members' replies, and why the rest gave none. It never rejects. */
-export async function askPeers<Type extends RequestType>(
+export async function askPeers<Type extends PeerRequest['type']>(
   member: MemberLoop,
   dial: DialPeer | undefined,
-  request: { readonly type: Type } & Requests[Type] & AsRequest['request'],
+  request: { readonly type: Type } & PeerRequest,
 ): Promise<{ readonly replies: Replies[Type][]; readonly missing: MissingMember[] }> {
   const replies: Replies[Type][] = [];
   const missing: MissingMember[] = [];
@@ -46,7 +49,7 @@ function askPeer(
   { options: { clock }, store }: MemberLoop,
   dial: DialPeer,
   { id, isOnline }: PeerStatus,
-  request: AsRequest['request'],
+  request: PeerRequest,
 ): Promise<Reply | string> | string {
   if (!isOnline) return 'it is unreachable';
   return new Promise((resolve) => {
@@ -70,8 +73,12 @@ function askPeer(
     connection.send({
       responder: { isGone: () => false, respond: () => {}, reject: () => {} },
       id: 0,
-      request: { type: FrameType.As, principal: CLUSTER, request },
-      sizeBytes: 0,
+      envelope: { principal: CLUSTER },
+      replyType: request.type,
+      data: encodeBody((writer) => {
+        writer.u8(request.type);
+        (REQUESTS[request.type].request as Codec<unknown>).put(writer, request.body);
+      }),
     });
   });
 }

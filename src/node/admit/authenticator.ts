@@ -255,8 +255,8 @@ export class Authenticator {
       redirect: (_of, to) => {
         const forwarder = responder.forwarderToLeader();
         if (forwarder === undefined) return responder.redirect(id, to);
-        const request = { ...envelope, request: grant };
-        forwarder.forward(to.leaderId, { responder: granted, id, request, sizeBytes: 0 });
+        const request = { envelope, replyType: grant.type, data: encodeCommand(grant) };
+        forwarder.forward(to.leaderId, { responder: granted, id, ...request });
       },
     };
     if (raft.role !== Role.Leader) return this.#member.redirect(granted, id);

@@ -5,7 +5,7 @@
  */
 
 import { CLUSTER } from '../../../include/kvstore.ts';
-import { APPLY_BACKLOG_MAX, READS_WAITING_MAX, Role } from '../../../include/node.ts';
+import { APPLY_BACKLOG_MAX, Role } from '../../../include/node.ts';
 import {
   type Command,
   ErrorCode,
@@ -22,70 +22,30 @@ import type { ReadRequest } from '../read/read-index-queue.ts';
 import type { Responder } from '../respond/responder.ts';
 import { authorize } from '../state-machine/authorize.ts';
 
-/** An error, a redirect to the leader, or 0 to admit the request. */
-type Verdict = ErrorCode | 'redirect' | 0;
-
-/** Responds to a request that was not admitted. */
-export function turnAway(
-  member: Member,
-  responder: Responder,
-  id: number,
-  verdict: Exclude<Verdict, 0>,
-): void {
-  if (verdict === 'redirect') member.redirect(responder, id);
-  else responder.reject(id, verdict, undefined);
-}
-
-/** Decides whether a write may join the write queue. */
+/** Checks a write. A follower leaves most checks to the leader. */
 export function checkWrite(
   member: Member,
   responder: Responder,
   command: Command | OnceCommand,
-): Verdict {
+): ErrorCode | 0 {
   const rejection = checkCommon(member, responder, command) || member.checkIntact(command);
-  if (rejection !== 0) return rejection;
-  if (member.raft.role !== Role.Leader) return 'redirect';
+  if (rejection !== 0 || member.raft.role !== Role.Leader) return rejection;
+  const conflict =
+    command.type === FrameType.Downgrade ? member.writes.versions.checkDowngrade(command.body) : 0;
   // Checking the user here keeps invalid users from filling the log.
-  const denial = checkVersion(member, command) || member.store.auth.checkUser(responder.principal);
+  const denial = conflict || member.store.auth.checkUser(responder.principal);
   if (denial !== 0 || !isOverloaded(member)) return denial;
   // A full disk causes overload, and its error names the remedy.
   return member.background.fitness.admit(command, 0) || ErrorCode.TooManyRequests;
 }
 
-/** Decides whether a read may be served, or wait for a ReadIndex round. */
-export function checkRead(
-  member: Member,
-  responder: Responder,
-  request: ReadRequest,
-  isLinearizable: boolean,
-): Verdict {
-  const rejection = checkCommon(member, responder, request);
-  if (rejection !== 0) return rejection;
-  const { raft } = member;
-  // The row of Txn describes a transaction that writes.
-  const needsLeader =
-    request.type !== FrameType.Txn && REQUESTS[request.type].servedBy === 'leader';
-  if (needsLeader && raft.role !== Role.Leader) return 'redirect';
-  if (!isLinearizable) return 0;
-  // This member accepts no more entries, so it would never reach the read index.
-  if (raft.isContradicted) return ErrorCode.CorruptCluster;
-  return member.reads.count >= READS_WAITING_MAX ? ErrorCode.TooManyRequests : 0;
-}
-
-function checkCommon(member: Member, responder: Responder, request: Request): ErrorCode | 0 {
+/** The checks of every write and read. */
+export function checkCommon(member: Member, responder: Responder, request: Request): ErrorCode | 0 {
   if (member.isStopped) return ErrorCode.Stopped;
   return (
     checkRequest(request, member.options.limits) ||
     (isAnonymous(member, responder) ? ErrorCode.UserEmpty : 0)
   );
-}
-
-/** Checks a downgrade against the cluster's version. */
-function checkVersion(
-  { writes: { versions } }: Member,
-  command: Command | OnceCommand,
-): ErrorCode | 0 {
-  return command.type === FrameType.Downgrade ? versions.checkDowngrade(command.body) : 0;
 }
 
 /** A request that goes straight to its handler, without the log or a ReadIndex round. */

@@ -2,8 +2,9 @@
  * Applies an operator's blocks and rate limits to the requests of one native connection, and
  * accounts for those that pass.
  *
- * A native client's request waits here for its rate limit. A gateway's is rejected at once, because
- * all of its clients share one connection; the gateway delays that client and sends it again.
+ * A native client's request waits here for its rate limit. A gateway's is rejected at once, and the
+ * gateway delays that client and sends it again. All of its clients share one connection and one
+ * session, whose requests in flight and unacknowledged writes a waiting request would use up.
  */
 
 import { ROOT } from '../../../include/kvstore.ts';
@@ -64,42 +65,46 @@ export class ClientGate {
     this.#client = client;
   }
 
-  /** Admits a request if nothing is restricted. Otherwise it must go through `restrict`. */
-  admitFreely(arrival: Arrival): boolean {
-    const { request } = arrival;
+  /** Returns whether a request may pass now. If so, it has been charged to its caller. */
+  check(responder: Responder, arrival: Arrival): 'passed' | 'blocked' | 'limited' {
+    const { caller, request, kind } = arrival;
     const { blocks, limits, delayed } = this.#clients;
     const isRestricted = blocks.count > 0 || limits.all.length > 0 || delayed.has(this);
-    if (isRestricted && !(request.type === FrameType.Range && isHealthCheck(request.body))) {
-      return false;
+    if (!isRestricted || (request.type === FrameType.Range && isHealthCheck(request.body))) {
+      this.#account(arrival, NO_LIMITERS);
+      return 'passed';
     }
-    this.#account(arrival, NO_LIMITERS);
-    return true;
-  }
-
-  /** Serves a request now or later, or rejects it. */
-  restrict(responder: Responder, arrival: Arrival, serve: (responder: Responder) => void): void {
-    const { options } = this.#member;
-    const clients = this.#clients;
-    const { id, caller, request, kind, sizeBytes } = arrival;
+    const { clock, stateVersion } = this.#member.options;
     // This keeps the response out of the gateways' caches, whose hits would bypass the gate.
-    if (request.type === FrameType.V2Read) options.stateVersion.increment();
-    const block = clients.blocks.check(caller, options.clock);
-    if (block !== undefined && !this.#passesBlock(responder, arrival)) {
-      clients.blockedCount += 1;
-      return this.#reject(arrival, ErrorCode.ClientBlocked, block);
-    }
+    if (request.type === FrameType.V2Read) stateVersion.increment();
+    if (blocks.check(caller, clock) && !this.#passesBlock(responder, arrival)) return 'blocked';
     const isLimited = rowOf(request.type)?.load === 'limited';
     const limiters = isLimited ? this.#limitersOf(responder, arrival) : NO_LIMITERS;
     if (!isLimited || (this.#client.isGateway && continuesStream(request))) {
       this.#account(arrival, limiters);
-      return serve(responder);
+      return 'passed';
     }
     const place = { connection: this, limiters, isWrite: kind === 'writes' };
-    const isBehindOthers = clients.delayed.isBehindOthers(place);
-    if (!isBehindOthers && this.#take(responder, arrival, limiters, true)) return serve(responder);
+    if (delayed.isBehindOthers(place)) return 'limited';
+    return this.#take(responder, arrival, limiters, true) ? 'passed' : 'limited';
+  }
+
+  /** Rejects a request that `check` has found to be blocked. */
+  rejectAsBlocked(arrival: Arrival): void {
+    this.#clients.blockedCount += 1;
+    const reason = this.#clients.blocks.check(arrival.caller, this.#member.options.clock);
+    this.#reject(arrival, ErrorCode.ClientBlocked, reason);
+  }
+
+  /** Calls `serve` once the limits admit a request, or rejects it if it cannot wait so long. */
+  delay(responder: Responder, arrival: Arrival, serve: (responder: Responder) => void): void {
     if (this.#client.isGateway) return this.#rejectAsLimited(arrival);
+    const { delayed } = this.#clients;
+    const { id, kind, sizeBytes } = arrival;
+    const limiters = this.#limitersOf(responder, arrival);
+    const place = { connection: this, limiters, isWrite: kind === 'writes' };
     const fixed = withFixedPrincipal(responder);
-    let isFirst = isBehindOthers;
+    let isFirst = delayed.isBehindOthers(place);
     const attempt = (isOverdue: boolean): boolean => {
       const isCounted = isFirst;
       isFirst = false;
@@ -110,8 +115,7 @@ export class ClientGate {
       else return false;
       return true;
     };
-    if (clients.delayed.add(place, sizeBytes, attempt)) return;
-    this.#rejectAsLimited(arrival);
+    if (!delayed.add(place, sizeBytes, attempt)) this.#rejectAsLimited(arrival);
   }
 
   /** Rejects a new watch or v2 wait beyond a limit on open watches. Returns whether it did. */

@@ -9,7 +9,6 @@ import type { Identity, Principal } from '../../../include/kvstore.ts';
 import { type LogIndex, NO_NODE, type NodeId, Role } from '../../../include/node.ts';
 import {
   ANONYMOUS,
-  type AsRequest,
   CLIENT_INFLIGHT_MAX,
   CLIENT_QUEUED_BYTES_PAUSE,
   ConnectionRole,
@@ -20,6 +19,7 @@ import {
   type OnceCommand,
   type Redirect,
   type Reply,
+  type RequestType,
   supports,
 } from '../../../include/rpc.ts';
 import { isWriteType } from '../../rpc/codecs/command.ts';
@@ -152,31 +152,20 @@ export class ClientResponder implements Responder {
   }
 
   /**
-   * Returns a responder that forwards a request where `responder` would redirect it. On the leader
-   * it returns `responder`, so that a request costs nothing more there.
+   * Sends a request to the leader in the name of its principal, and passes on the response.
    *
-   * @param request retained until it is answered
+   * @param data the request's type and body; retained until it is answered
    */
-  forwarding(responder: Responder, request: AsRequest['request'], sizeBytes: number): Responder {
-    if (this.#member.raft.role === Role.Leader) return responder;
-    const { principal, claimed, from } = responder;
-    const redirect = (id: number, to: Redirect): void => {
-      const forwarder = this.forwarderToLeader();
-      if (forwarder === undefined) return this.redirect(id, to);
-      this.audit?.redirected(id);
-      // A member without data knows no users, so it cannot name the principal.
-      if (this.#member.store.applied().index === 0)
-        return this.#writeError(id, ErrorCode.NoLeader, undefined);
-      const origin = from ?? this.accounting.callerOf(id)?.connection.address ?? '';
-      const wrapped: AsRequest = {
-        type: FrameType.As,
-        principal: claimed ?? principal ?? ANONYMOUS,
-        ...(origin === '' ? {} : { origin }),
-        request,
-      };
-      forwarder.forward(to.leaderId, { responder: this.#relay, id, request: wrapped, sizeBytes });
-    };
-    return { ...this.onBehalfOf(principal, from), redirect };
+  forward(responder: Responder, id: number, replyType: RequestType, data: Buffer): void {
+    const { raft, store } = this.#member;
+    this.audit?.redirected(id);
+    // A member without data knows no users, so it cannot name the principal.
+    if (store.applied().index === 0) return this.#writeError(id, ErrorCode.NoLeader, undefined);
+    const principal = responder.claimed ?? responder.principal ?? ANONYMOUS;
+    const origin = responder.from ?? this.accounting.callerOf(id)?.connection.address ?? '';
+    const envelope = origin === '' ? { principal } : { principal, origin };
+    const forwarded = { responder: this.#relay, id, envelope, replyType, data };
+    this.#forwarder!.forward(raft.leader, forwarded);
   }
 
   /** Records a session's write. Returns false if it could pass an earlier one (write-chain.ts). */
@@ -268,7 +257,7 @@ export class ClientResponder implements Responder {
 
   redirect(id: number, to: Redirect): void {
     this.audit?.redirected(id);
-    // The request arrived while this member led, so it was not kept. The retry is forwarded.
+    // Only an arriving request is forwarded (dispatch.ts), so this client must send it again.
     if (this.forwarderToLeader()) return this.#writeError(id, ErrorCode.NoLeader, undefined);
     this.begin(id);
     this.accounting.chargeResponse(id, 0);

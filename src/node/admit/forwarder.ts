@@ -82,7 +82,7 @@ export class Forwarder {
       return responder.reject(id, ErrorCode.TooManyRequests, undefined);
     }
     this.#count += 1;
-    this.#sizeBytes += forwarded.sizeBytes;
+    this.#sizeBytes += forwarded.data.length;
     this.#ticker ??= this.#member.options.clock.every(CONNECTION_TICK_MS, () => this.#tick());
     let connection = this.#connections.get(leader);
     if (connection === undefined) {
@@ -133,9 +133,9 @@ export class Forwarder {
     }
   }
 
-  #respond({ responder, id, sizeBytes }: Forwarded, outcome: Outcome): void {
+  #respond({ responder, id, data }: Forwarded, outcome: Outcome): void {
     this.#count -= 1;
-    this.#sizeBytes -= sizeBytes;
+    this.#sizeBytes -= data.length;
     if ('code' in outcome) responder.reject(id, outcome.code, outcome.detail);
     else responder.respond(id, outcome);
     if (this.#count === 0) this.#onIdle?.();
@@ -160,7 +160,7 @@ export class Forwarder {
 }
 
 /** Returns whether an outcome may come from applying an entry. A final rejection may, too. */
-function mayChangeState({ request: { request } }: Forwarded, outcome: Outcome): boolean {
-  if (!isWriteType(request.type) && request.type !== FrameType.MemberChange) return false;
+function mayChangeState({ replyType }: Forwarded, outcome: Outcome): boolean {
+  if (!isWriteType(replyType) && replyType !== FrameType.MemberChange) return false;
   return !('code' in outcome) || ERRORS.get(outcome.code)?.retry === Retry.Never;
 }

@@ -1,19 +1,20 @@
 /**
- * The two ways into a member: a write and a read. Their admission checks are in checks.ts.
+ * Starts reads, and takes the writes and reads of the member's own process, which have no
+ * connection. A client's request comes through dispatch.ts.
  *
- * The leader appends writes to its log; other members redirect the client to the leader. Every
- * member serves reads: linearizable ones after a ReadIndex round, serializable ones at once. Lease
- * keep-alive and time-to-live requests are linearizable reads that only the leader serves.
+ * Every member serves reads: linearizable ones after a ReadIndex round, serializable ones at once.
+ * Lease keep-alive and time-to-live requests are linearizable reads that only the leader serves.
  */
 
 import { OpKind, type TxnOp } from '../../../include/kvstore.ts';
-import { type Command, FrameType, type OnceCommand } from '../../../include/rpc.ts';
+import { READS_WAITING_MAX, Role } from '../../../include/node.ts';
+import { type Command, ErrorCode, FrameType, type OnceCommand } from '../../../include/rpc.ts';
 import { isHealthProbe } from '../../base/health-probe.ts';
 import { countServed } from '../../base/served-count.ts';
 import type { Member } from '../member/member.ts';
 import type { ReadRequest } from '../read/read-index-queue.ts';
 import type { Responder } from '../respond/responder.ts';
-import { checkRead, checkWrite, rejectWhileInstalling, turnAway } from './checks.ts';
+import { checkCommon, checkWrite, rejectWhileInstalling } from './checks.ts';
 
 /**
  * Proposes a write.
@@ -27,22 +28,38 @@ export function handleWrite(
   data: Buffer,
   command: Command | OnceCommand,
 ): void {
-  const verdict = checkWrite(member, responder, command);
-  if (verdict !== 0) return turnAway(member, responder, id, verdict);
-  member.writes.queue.add(responder, id, data, command);
+  const rejection = checkWrite(member, responder, command);
+  if (rejection !== 0) responder.reject(id, rejection, undefined);
+  else if (member.raft.role !== Role.Leader) member.redirect(responder, id);
+  else member.writes.queue.add(responder, id, data, command);
 }
 
-/** Serves a read: at once if it may be stale, otherwise after a ReadIndex round. */
+/** Checks a read that this member can serve, and starts it. */
 export function handleRead(
   member: Member,
   responder: Responder,
   id: number,
   request: ReadRequest,
 ): void {
-  const isLinearizable = !isLocal(request);
-  const verdict = checkRead(member, responder, request, isLinearizable);
-  if (verdict !== 0) return turnAway(member, responder, id, verdict);
+  const rejection = checkCommon(member, responder, request);
+  if (rejection !== 0) responder.reject(id, rejection, undefined);
+  else startRead(member, responder, id, request);
+}
+
+/** Serves a checked read: at once if it may be stale, otherwise after a ReadIndex round. */
+export function startRead(
+  member: Member,
+  responder: Responder,
+  id: number,
+  request: ReadRequest,
+): void {
   const { raft } = member;
+  const isLinearizable = !isLocal(request);
+  // A contradicted member accepts no more entries, so it would never reach the read index.
+  if (isLinearizable && (raft.isContradicted || member.reads.count >= READS_WAITING_MAX)) {
+    const code = raft.isContradicted ? ErrorCode.CorruptCluster : ErrorCode.TooManyRequests;
+    return responder.reject(id, code, undefined);
+  }
   const { standing } = member.cluster;
   const isClientRead = readsClientData(request);
   if (isClientRead) countServed();

@@ -19,9 +19,11 @@ import {
   KvorumError,
   LoginMethod,
   type Reply,
+  type RequestType,
 } from '../../../include/rpc.ts';
 import { FairQueue, Flow } from '../../base/fair-queue.ts';
 import { decodeCommitted, decodeError, writePing } from '../../rpc/codecs/connection.ts';
+import { putEnvelopeHeader } from '../../rpc/codecs/login.ts';
 import { decodeReply } from '../../rpc/codecs/reply.ts';
 import { writeRequest } from '../../rpc/codecs/request.ts';
 import type { Connection, OnFrame } from '../../rpc/connections/connection.ts';
@@ -40,9 +42,11 @@ const LOGIN_ID = 0xffff_ffff;
 export type Forwarded = {
   readonly responder: Pick<Responder, 'respond' | 'reject' | 'isGone'>;
   readonly id: number;
-  readonly request: AsRequest;
-  /** The memory that the request holds, in bytes. */
-  readonly sizeBytes: number;
+  readonly envelope: Pick<AsRequest, 'principal' | 'origin'>;
+  /** The request's type. For a write in a session, that of the write. */
+  readonly replyType: RequestType;
+  /** The request's type and body, which are sent unchanged. */
+  readonly data: Buffer;
 };
 
 /** The result of a forwarded request. */
@@ -105,7 +109,7 @@ export class LeaderConnection {
   send(forwarded: Forwarded): void {
     if (this.#queue.count === 0 && this.#hasRoom) return this.#write(forwarded);
     const flow = this.#flows.get(forwarded.responder) ?? new Flow();
-    const work = REQUEST_WORK + forwarded.sizeBytes;
+    const work = REQUEST_WORK + forwarded.data.length;
     this.#flows.set(forwarded.responder, flow);
     this.#queue.push(flow, { forwarded, work, older: undefined, newer: undefined });
   }
@@ -158,8 +162,11 @@ export class LeaderConnection {
     }
     this.#lastId = (this.#lastId % (LOGIN_ID - 1)) + 1;
     try {
-      writeRequest(writer, this.#lastId, forwarded.request);
-      this.#sentBytes += forwarded.sizeBytes;
+      writer.begin(FrameType.As, this.#lastId);
+      putEnvelopeHeader(writer, forwarded.envelope);
+      writer.bytes(forwarded.data);
+      writer.end();
+      this.#sentBytes += forwarded.data.length;
       this.#sent.set(this.#lastId, { forwarded, followsLogin: this.#login !== 'none' });
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
@@ -174,18 +181,14 @@ export class LeaderConnection {
     if (sent === undefined) return;
     // Decode first: a malformed response closes the connection, which then fails the request.
     const outcome = this.#outcomeOf(sent, type, buffer, start, end);
-    this.#sentBytes -= sent.forwarded.sizeBytes;
+    this.#sentBytes -= sent.forwarded.data.length;
     this.#sent.delete(id);
     this.#owner.onOutcome(sent.forwarded, outcome, this.#commitIndex);
     this.#sendQueued();
   };
 
   #outcomeOf(sent: Sent, type: number, buffer: Buffer, start: number, end: number): Outcome {
-    const { request } = sent.forwarded.request;
-    if (type === FrameType.Reply) {
-      const replyType = request.type === FrameType.Once ? request.command.type : request.type;
-      return decodeReply(replyType, buffer, start, end);
-    }
+    if (type === FrameType.Reply) return decodeReply(sent.forwarded.replyType, buffer, start, end);
     if (type === FrameType.Redirect) return this.#noLeader('it is no longer the leader');
     const { code, message } = decodeError(buffer, start, end);
     const wasLoggedIn = sent.followsLogin && this.#login === 'accepted';
