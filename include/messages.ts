@@ -1,6 +1,6 @@
 /**
- * Declares the messages of the native protocol: the number and protocol version of each frame type,
- * and the types of each request and reply. Re-exported by include/rpc.ts.
+ * Declares the messages of the native protocol: the number of each frame type, and the types of
+ * each request and reply. Re-exported by include/rpc.ts.
  */
 
 import type { AlarmReport } from './alarms.ts';
@@ -76,10 +76,11 @@ import type { LogIndex, NodeId, NodeStatus } from './node.ts';
 import type { Observation } from './observation.ts';
 import type { Ancestor, Conflict } from './standing.ts';
 
-// The frame types, grouped by the protocol version that introduced them. Raft messages use 0x20 to
-// 0x2b (MessageType in include/raft.ts). An InternalCommand occurs only in log entries.
-
-const V1 = {
+/**
+ * The number of each frame type. Raft messages use 0x20 to 0x2b (MessageType in include/raft.ts).
+ * An InternalCommand occurs only in log entries.
+ */
+export const FrameType = {
   Hello: 0x01,
   Error: 0x02,
   Ping: 0x03,
@@ -88,6 +89,16 @@ const V1 = {
   Reply: 0x05,
   /** Redirects a request to the leader: its id, address and port. */
   Redirect: 0x06,
+  /** Cancels the request with the same id. That request still gets a response. */
+  Cancel: 0x07,
+  /** A member tells a peer which data directory it runs on. */
+  Introduce: 0x08,
+  /** A client asks the node to forward its requests to the leader, or to redirect them again. */
+  Forward: 0x09,
+  /** The leader's commit index, sent before its responses to requests that a member forwarded. */
+  Committed: 0x0a,
+  /** A ClientNotice, which has no response. The frame id is the gateway's connection id. */
+  ClientNotice: 0x0b,
   Put: 0x10,
   Range: 0x11,
   DeleteRange: 0x12,
@@ -110,62 +121,17 @@ const V1 = {
   SnapshotChunk: 0x31,
   /** The last frame of a snapshot connection: totals and checksum. */
   SnapshotEnd: 0x32,
-  /** A session write: its SessionHeader, then the write's own type and body. */
-  Once: 0x40,
-  MemberList: 0x41,
-  MemberChange: 0x42,
-  /** Pushed by the node, like the next two. The frame id is the watch id. */
-  WatchEvents: 0x48,
-  WatchNote: 0x49,
-  WatchCancelled: 0x4a,
-  Expire: 0x50,
-  LeaseCheckpoint: 0x51,
-} as const;
-
-const V2 = {
   /** A client requests a snapshot. The node sends the chunks, then the reply. */
   SnapshotSave: 0x33,
-  AlarmList: 0x43,
-  /** Raises or disarms an alarm. Sent by a client, or by a member to the leader. */
-  AlarmSet: 0x44,
-  HashKv: 0x45,
-  /** Requests the node's metrics. */
-  Metrics: 0x46,
-  /** Sets the node's log level. */
-  LogLevel: 0x47,
-  /** A member reports its store's hash to the leader. */
-  HashReport: 0x4b,
-  ClusterVersion: 0x52,
-  HashCheck: 0x53,
-} as const;
-
-const V3 = {
-  /** Cancels the request with the same id. That request still gets a response. */
-  Cancel: 0x07,
   SessionList: 0x34,
   /** Ends a session. */
   SessionEnd: 0x35,
-} as const;
-
-const V4 = {
   /** Changes users or roles, or enables or disables authentication. */
   Auth: 0x36,
   /** Queries users and roles. */
   AuthQuery: 0x37,
-  /** @deprecated Use AuthQuery. */
-  AuthAsk: 0x37,
   /** Authenticates the sender. */
   Login: 0x38,
-  /**
-   * A principal, followed by the type and body of its request. Used for requests that a gateway
-   * makes on a client's behalf, and in log entries.
-   */
-  As: 0x4c,
-  /** A member reports recently used tokens to the leader. */
-  TokenUses: 0x4d,
-} as const;
-
-const V5 = {
   /** Writes to the key space of etcd's v2 API. */
   V2Write: 0x39,
   /** Reads a v2 path. */
@@ -178,35 +144,50 @@ const V5 = {
   SnapshotSizes: 0x3d,
   /** Validates, enables or cancels a downgrade. */
   Downgrade: 0x3e,
+  /** Returns the free pages of the node's store to the file system. */
+  Defragment: 0x3f,
+  /** A session write: its SessionHeader, then the write's own type and body. */
+  Once: 0x40,
+  MemberList: 0x41,
+  MemberChange: 0x42,
+  AlarmList: 0x43,
+  /** Raises or disarms an alarm. Sent by a client, or by a member to the leader. */
+  AlarmSet: 0x44,
+  HashKv: 0x45,
+  /** Requests the node's metrics. */
+  Metrics: 0x46,
+  /** Sets the node's log level. */
+  LogLevel: 0x47,
+  /** Pushed by the node, like the next two. The frame id is the watch id. */
+  WatchEvents: 0x48,
+  WatchNote: 0x49,
+  WatchCancelled: 0x4a,
+  /** A member reports its store's hash to the leader. */
+  HashReport: 0x4b,
+  /**
+   * A principal, followed by the type and body of its request. Used for requests that a gateway
+   * makes on a client's behalf, and in log entries.
+   */
+  As: 0x4c,
+  /** A member reports recently used tokens to the leader. */
+  TokenUses: 0x4d,
   /** Pushed by the node: the result of a V2Wait. The frame id is the wait's id. */
   V2WaitResult: 0x4e,
   /** Requests the member's current Raft state (Observation). */
   Observe: 0x4f,
+  Expire: 0x50,
+  LeaseCheckpoint: 0x51,
+  ClusterVersion: 0x52,
+  HashCheck: 0x53,
   V2Expire: 0x54,
   /** Pushed by the node: the connection's last WatchEvents frame also applies to this watch. */
   WatchRepeat: 0x55,
-} as const;
-
-const V6 = {
-  /** A member tells a peer which data directory it runs on. */
-  Introduce: 0x08,
-  /** A client asks the node to forward its requests to the leader, or to redirect them again. */
-  Forward: 0x09,
-  /** The leader's commit index, sent before its responses to requests that a member forwarded. */
-  Committed: 0x0a,
-  /** Returns the free pages of the node's store to the file system. */
-  Defragment: 0x3f,
-  /** A member tells all peers why it is unfit to lead, or that it is fit again. */
-  Fitness: 0x5e,
-} as const;
-
-const V7 = {
-  /** A ClientNotice, which has no response. The frame id is the gateway's connection id. */
-  ClientNotice: 0x0b,
   /** Requests the member's history, log position and conflict (StandingReply). */
   Standing: 0x56,
   /** Requests the times of revisions, and the revision at a time. */
   Times: 0x57,
+  /** A member tells all peers why it is unfit to lead, or that it is fit again. */
+  Fitness: 0x5e,
   /** A member tells all peers the IP addresses of the members that have host names. */
   Locations: 0x5f,
   /** Sets or deletes a quota or a rate limit. */
@@ -225,20 +206,11 @@ const V7 = {
   LeaderHold: 0x70,
   /** A member tells all peers that it is shutting down. */
   Stopping: 0x71,
-} as const;
-
-const V11 = {
   /** Changes a copy as its source has changed, or ends the migration. */
   Copy: 0x72,
   /** Requests the metrics from which a MemberActivity is computed. */
   Activity: 0x73,
 } as const;
-
-/** The frame types that each protocol version added. features.ts looks them up. */
-export const FRAMES_BY_VERSION = { 1: V1, 2: V2, 3: V3, 4: V4, 5: V5, 6: V6, 7: V7, 11: V11 };
-
-/** The number of each frame type. */
-export const FrameType = { ...V1, ...V2, ...V3, ...V4, ...V5, ...V6, ...V7, ...V11 };
 /** One of the values of FrameType. */
 export type FrameType = (typeof FrameType)[keyof typeof FrameType];
 

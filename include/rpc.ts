@@ -23,7 +23,7 @@ export const HELLO_MAGIC = 0x4b56_524d;
 
 /**
  * The current protocol version. A connection uses the lower of its two sides' versions, which
- * allows rolling upgrades between adjacent releases. features.ts tells what each version adds.
+ * allows rolling upgrades between adjacent releases. features.ts lists the differences.
  */
 export const PROTOCOL_VERSION = 13;
 

@@ -131,11 +131,6 @@ export class Versions {
     return version < WIRE_VERSION_MIN ? ErrorCode.DowngradeTargetInvalid : 0;
   }
 
-  /** Every member has the features that callers name. */
-  admitsFeature(_feature: string): boolean {
-    return true;
-  }
-
   /** Returns whether a downgrade is in force, or is in the log and not applied yet. */
   #isDowngrading(): boolean {
     return this.#options.store.isDowngrading() || this.#pendingTarget() !== undefined;

@@ -18,8 +18,7 @@ t.test('every error code has a unique number, a name, a retry rule and a text', 
 });
 
 t.test('frame type and message type numbers do not overlap', async (t) => {
-  const { AuthAsk: _alias, ...frameTypes } = FrameType;
-  const types = [...Object.values(frameTypes), ...Object.values(MessageType)];
+  const types = [...Object.values(FrameType), ...Object.values(MessageType)];
   t.equal(new Set(types).size, types.length);
   t.ok(types.every((type) => type > 0 && type <= 0xff));
 });

@@ -87,11 +87,10 @@ const rows = document
   .map((line) => line.slice(2, -2).split(' | '));
 
 t.test('the tables of types and requests have every frame and message once', async (t) => {
-  const { AuthAsk: _alias, ...frameTypes } = FrameType;
   // The table of requests spells LeaseGrant as [LEASE_GRANT](#lease_grant).
   const plain = (name: string): string => name.replace(/\(.*\)|[[\]_]/g, '').toLowerCase();
   const listed = rows.filter(([cell]) => /^0x[0-9a-f]{2}$/.test(cell!));
-  const defined = Object.entries({ ...frameTypes, ...MessageType });
+  const defined = Object.entries({ ...FrameType, ...MessageType });
   t.strictSame(
     listed.map(([type, name]) => `${plain(name!)} ${Number(type)}`).sort(),
     defined.map(([name, type]) => `${plain(name)} ${type}`).sort(),

@@ -62,7 +62,7 @@ export class Prevailing {
       const members = this.#membersOf(lacked);
       // The whole majority has ended just before the deadline, so the member reaches none of it.
       if (members.length === 0) continue;
-      const excuse = excuseSecondCluster(run, lacked, members);
+      const excuse = excuseSecondCluster(run, lacked);
       const detail = (): string =>
         `${run.machine.name} serves ${nameOf(run.state)} without ${nameOf(lacked)}`;
       must(excuse !== undefined, Property.MajorityPrevails, detail);
