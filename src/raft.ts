@@ -17,7 +17,6 @@
  * serialize field by field. `step` and `ready` below shadow the core's functions to convert them.
  */
 
-import { sinceVersion } from '../include/features.ts';
 import type { CoreReady } from '../include/node.ts';
 import type { Message, RaftOptions, Ready } from '../include/raft.ts';
 import { assert } from './base/assert.ts';
@@ -80,10 +79,10 @@ function hasNoMessages(output: CoreReady): output is Ready<never> {
 }
 
 /** The protocol version that introduced incarnations. */
-export const INCARNATIONS_VERSION: number = sinceVersion('incarnations');
+export const INCARNATIONS_VERSION: number = 6;
 
 /** The protocol version from which member records and membership changes may carry URLs. */
-export const MEMBER_URLS_VERSION: number = sinceVersion('member-urls');
+export const MEMBER_URLS_VERSION: number = 6;
 
 /** @deprecated Use reportMessagesDropped. For a peer that is unreachable, call peerLost. */
 export const peerUnreachable: typeof core.reportMessagesDropped = core.reportMessagesDropped;

@@ -1,8 +1,8 @@
 /** Queries running members, and every member that they list. No request needs a quorum. */
 
 import type { OperatorClient } from '../../include/client.ts';
-import { type Configuration, NO_NODE, WAIT_METRIC } from '../../include/node.ts';
-import { ErrorCode, KvorumError, type StatusReply, supports } from '../../include/rpc.ts';
+import { NO_NODE, WAIT_METRIC } from '../../include/node.ts';
+import { ErrorCode, KvorumError, type StatusReply } from '../../include/rpc.ts';
 import { hasCode, ignoreRequestError } from '../base/errors.ts';
 import { DISCOVERED_MAX, LOGIN_ERRORS } from '../client/operations/discovery.ts';
 import { explanationOf, labelsOf, type NodeSample } from '../client/operations/node-rates.ts';
@@ -69,8 +69,7 @@ async function readMember(open: OpenMember, endpoint: string): Promise<Findings>
   const client = open(endpoint, false);
   try {
     const status = await client.status({ endpoint });
-    const hasStanding = supports(status.protocolVersion, 'standing');
-    const details = await (hasStanding ? readStanding(client, endpoint) : readMembership(client));
+    const details = await readStanding(client, endpoint);
     const metrics = await client.metrics({ endpoint }).catch(ignoreRequestError);
     const wait = metrics && waitOf({ ...metrics, atMs: 0 });
     return { sources: [{ ...fromStatus(endpoint, status, wait), ...details }], unreadable: [] };
@@ -145,21 +144,4 @@ async function readStanding(client: OperatorClient, endpoint: string): Promise<P
     conflict: conflict && { ...conflict, history: historyText(conflict.history) },
     home: dataDir === '' ? undefined : homeOfNodeDir(dataDir),
   };
-}
-
-/** A member of an older release reports neither its history nor the term of its last entry. */
-async function readMembership(client: OperatorClient): Promise<Partial<Source>> {
-  const { members } = await client.members({ serializable: true });
-  const idsOf = (isLearner: boolean): number[] =>
-    members.filter((member) => member.isLearner === isLearner).map(({ id }) => id);
-  const configuration: Configuration = {
-    voters: idsOf(false),
-    outgoing: [],
-    learners: idsOf(true),
-    roster: {
-      nextId: Math.max(-1, ...members.map(({ id }) => id)) + 1,
-      members: members.map(({ isLearner: _, ...record }) => record),
-    },
-  };
-  return { configuration };
 }

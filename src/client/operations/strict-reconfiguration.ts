@@ -10,17 +10,12 @@
 
 import type { Member, MemberChange } from '../../../include/client.ts';
 import { MemberGoal } from '../../../include/node.ts';
-import { ErrorCode, type StatusReply, supports } from '../../../include/rpc.ts';
+import { ErrorCode, type StatusReply } from '../../../include/rpc.ts';
 
 /** A member's connections to its peers. */
 type Connections = Pick<StatusReply, 'nodeId'> & {
   readonly peers: readonly Pick<StatusReply['peers'][number], 'id' | 'isOnline'>[];
 };
-
-/** Returns whether a member wants the check. One before 0.6 cannot say, and never applies it. */
-export function appliesCheck({ protocolVersion, skipsReconfigurationCheck }: StatusReply): boolean {
-  return supports(protocolVersion, 'reconfiguration-check') && !skipsReconfigurationCheck;
-}
 
 /** Returns etcd's reason to reject a change, if the list shows a voter that does not vote yet. */
 export function checkReconfiguration(

@@ -20,10 +20,7 @@ import {
 } from '../../base/placement.ts';
 import { parseCount } from '../../base/quantities.ts';
 import { parseReplicaName, REPLICAS_MAX } from '../../base/replica-names.ts';
-import {
-  appliesCheck,
-  checkReconfiguration,
-} from '../../client/operations/strict-reconfiguration.ts';
+import { checkReconfiguration } from '../../client/operations/strict-reconfiguration.ts';
 import { surveyMembers } from '../../client/operations/survey.ts';
 import { parseEndpoint } from '../../client/routing/endpoint.ts';
 import {
@@ -319,7 +316,7 @@ async function openChange(context: CommandContext, argv: Readonly<Record<string,
   const check = async (change: MemberChange): Promise<void> => {
     if (!context.isEtcdctl || argv.force === true) return;
     const status = await client.status();
-    if (!appliesCheck(status)) return;
+    if (status.skipsReconfigurationCheck) return;
     const { members } = await client.members({ serializable: true });
     const rejection = checkReconfiguration(change, members, status);
     if (rejection !== undefined) throw new KvorumError(rejection);

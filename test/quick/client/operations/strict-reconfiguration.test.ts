@@ -4,10 +4,7 @@ import t from 'tap';
 import type { Member, MemberChange } from '../../../../include/client.ts';
 import { MemberGoal } from '../../../../include/node.ts';
 import { ErrorCode } from '../../../../include/rpc.ts';
-import {
-  appliesCheck,
-  checkReconfiguration,
-} from '../../../../src/client/operations/strict-reconfiguration.ts';
+import { checkReconfiguration } from '../../../../src/client/operations/strict-reconfiguration.ts';
 import { encode } from '../../../../src/etcd/protobuf/encode.ts';
 import { MemberAddRequest } from '../../../../src/etcd/schema/cluster.ts';
 import { envelope, GrpcClient } from '../../../support/conformance/grpc-client.ts';
@@ -62,12 +59,6 @@ t.test('a future voter counts as a voter', async (t) => {
   for (const [letters, change, expected] of cases) {
     t.equal(judge(letters, change), expected, `${letters} ${JSON.stringify(change)}`);
   }
-});
-
-t.test('a client leaves out the checks for a member of 0.5', async (t) => {
-  const status = await (await startInProcess(t)).client.status();
-  t.ok(appliesCheck(status));
-  t.notOk(appliesCheck({ ...status, protocolVersion: 8 }));
 });
 
 for (const isStrict of [true, false]) {

@@ -5,7 +5,7 @@
  */
 
 import { NO_NODE, type Term } from '../../../../include/node.ts';
-import { RECONNECT_MAX_MS, supports } from '../../../../include/rpc.ts';
+import { RECONNECT_MAX_MS } from '../../../../include/rpc.ts';
 import type { Source } from '../../../../src/diagnose/facts.ts';
 import { incarnationRecord } from '../../../../src/node/raft/raft.ts';
 import type { Period } from './backups.ts';
@@ -23,32 +23,6 @@ import type { Site } from './site.ts';
 
 /** Milliseconds within which a running peer has dialled a member and introduced itself. */
 const REACH_MS = RECONNECT_MAX_MS + 500;
-
-/**
- * Returns whether a member runs 0.2, which has no incarnations, or a downgrade to it is enabled.
- */
-export function isOldRelease({ protocolVersion, member }: Run): boolean {
-  if (!supports(protocolVersion, 'incarnations')) return true;
-  if (member === undefined || member.isStopped || member.isInstalling) return false;
-  return member.store.isDowngrading() && !supports(member.store.clusterVersion(), 'incarnations');
-}
-
-/** Returns whether the releases of two members let them compare their histories. */
-export function exchangeEvidence(one: Run, other: Run): boolean {
-  const feature = one.clusterId === other.clusterId ? 'standing' : 'cluster-ids';
-  return [one, other].every((run) => !isOldRelease(run) && supports(run.protocolVersion, feature));
-}
-
-/** Returns whether a member follows the leader of another history, because one of them runs 0.2. */
-export function followsOtherHistory(run: Run, all: readonly Run[]): boolean {
-  const { leader, term } = run.member!.raft;
-  return all.some((other) => {
-    const raft = other.member?.raft;
-    const leads = raft?.id === leader && raft.leader === leader && raft.term === term;
-    const isForeign = other.state?.history !== run.state?.history && other.lists(run);
-    return leads && isForeign && [run, other].some(isOldRelease);
-  });
-}
 
 /** Returns whether a directory comes from 0.2, and its cluster has not recorded it since. */
 export function isUnrecorded({ volume, state }: Run): boolean {
@@ -73,18 +47,10 @@ export function isTakenOver({ state }: Run): boolean {
  * Returns the case that excuses a process for serving beside a majority that lists its machine.
  *
  * @param state the last state that the majority has acknowledged
- * @param members the processes of that history
  */
-export function excuseSecondCluster(
-  run: Run,
-  state: State,
-  members: readonly Run[],
-): UndetectableCase | undefined {
+export function excuseSecondCluster(run: Run, state: State): UndetectableCase | undefined {
   const { history, configuration } = state;
   const own = run.state;
-  if (isOldRelease(run)) return UndetectableCase.OldRelease;
-  if (own !== undefined && own.history === history && !history.isForked) return undefined;
-  if (!members.every((each) => exchangeEvidence(each, run))) return UndetectableCase.OldRelease;
   if (own === undefined || own.history === history) return undefined;
   if (countMemberSteps(own) >= countMemberSteps(state)) return UndetectableCase.Outgrown;
   if (own.history.isAutoRestored && !run.volume.isAutoRestored) return UndetectableCase.Joined;
@@ -138,7 +104,7 @@ export class Excuses {
    */
   witnessedStates(run: Run): readonly State[] {
     return (this.#witnesses.get(run) ?? [])
-      .filter(({ peer }) => !peer.process.isDead && !isOldRelease(peer) && peer.lists(run))
+      .filter(({ peer }) => !peer.process.isDead && peer.lists(run))
       .filter(({ peer }) => this.#site.connectedSinceMs(peer.machine, run.machine) <= run.startedMs)
       .map(({ state }) => state);
   }
@@ -148,9 +114,6 @@ export class Excuses {
     const loss = run.volume.provenance.memoryLoss;
     const raft = run.member?.raft;
     if (loss === undefined || raft === undefined) return;
-    const isUnchecked = loss.kind === 'returned' && isUnrecorded(run);
-    if (isUnchecked || this.#site.runs.some(isOldRelease))
-      loss.excuse = UndetectableCase.OldRelease;
     if (loss.excuse === undefined || (raft.vote === NO_NODE && raft.leader === NO_NODE)) return;
     const terms = this.#terms.get(run.clusterId) ?? new Map<Term, Map<Run, Participation>>();
     const runs = terms.get(raft.term) ?? new Map<Run, Participation>();
