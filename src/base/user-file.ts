@@ -1,11 +1,10 @@
 /**
  * Reads a small file that a user names, such as a config, password or key file. The file may be a
- * pipe. Its text is decoded as user-text.ts describes.
+ * pipe. user-text.ts decodes its text.
  */
 
 import { closeSync, openSync, readSync } from 'node:fs';
 import { codeTextOf } from './errors.ts';
-import { decodeUserText, findEncodingFault, SAVE_AS_UTF8 } from './user-text.ts';
 
 /** The default size limit, which stops a wrong path such as /dev/zero from filling the memory. */
 const FILE_BYTES_MAX = 16 * 1024 * 1024;
@@ -27,8 +26,6 @@ export type UserFileOptions = {
   /** What to do if the file does not exist, such as `check --config`. */
   readonly remedy?: string;
   readonly bytesMax?: number;
-  /** Matches the start of a line that has entered a comment. Comments may be in any encoding. */
-  readonly comment?: RegExp;
 };
 
 /** A file cannot be read or decoded. The message names the file, the cause and the remedy. */
@@ -41,14 +38,6 @@ export class UserFileError extends Error {
     super(message, options);
     this.code = code;
   }
-}
-
-/** Reads a text file. The result has no BOM, and its lines end in LF. @throws UserFileError */
-export function readUserFile(path: string, options: UserFileOptions = {}): string {
-  const { text, encoding } = decodeUserText(readUserBytes(path, options));
-  const fault = findEncodingFault(text, encoding, options.comment);
-  if (fault === undefined) return text;
-  throw new UserFileError('EILSEQ', `${path}:${fault.line}: ${fault.reason}; ${SAVE_AS_UTF8}`);
 }
 
 /** Reads a file without decoding it. @throws UserFileError */

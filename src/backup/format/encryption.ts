@@ -3,7 +3,7 @@
 import { ReadableStream } from 'node:stream/web';
 import { Decrypter, Encrypter } from 'age-encryption';
 import { BackupError } from '../../../include/backup.ts';
-import { readUserFile } from '../../base/user-file.ts';
+import { readUserFile } from '../../base/user-text.ts';
 import { reasonOf } from '../target/target.ts';
 
 /** Checks age public keys. An error does not repeat the text, which may be a private key. */

@@ -6,7 +6,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { BackupError } from '../../../include/backup.ts';
-import { readUserFile } from '../../base/user-file.ts';
+import { readUserFile } from '../../base/user-text.ts';
 import { type Environment, reasonOf } from './target.ts';
 
 /** The keys that sign a request. */

@@ -4,7 +4,7 @@ import { fromHttp, fromInstanceMetadata, fromWebToken } from '@aws-sdk/credentia
 import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
 import { retry } from '../../base/retry.ts';
-import { readUserFile } from '../../base/user-file.ts';
+import { readUserFile } from '../../base/user-text.ts';
 import { type S3Credentials, S3CredentialsError } from './s3-credentials.ts';
 import type { S3Role } from './s3-role.ts';
 import { type Patience, pauseBeforeRetry, reasonOf } from './target.ts';

@@ -9,7 +9,8 @@
 import type { ScalarTag } from 'yaml';
 import { messageOf } from '../../base/errors.ts';
 import { isObject, type UncheckedObject } from '../../base/objects.ts';
-import { readUserFile, YAML_COMMENT } from '../../base/user-file.ts';
+import { YAML_COMMENT } from '../../base/user-file.ts';
+import { readUserFile } from '../../base/user-text.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 import { parseGoInteger } from './go-flags.ts';
 

@@ -4,7 +4,6 @@
  */
 
 import type { Readable } from 'node:stream';
-import { decodeUserText, splitFirstLine } from '../../base/user-text.ts';
 import { isTtyStream, type Terminal } from '../terminal/terminal.ts';
 import { CommandError, rejectArguments } from './errors.ts';
 import { EXIT_INTERRUPTED } from './interrupts.ts';
@@ -75,18 +74,18 @@ async function readHidden(input: Readable): Promise<string> {
 
 /** Reads the first line of a pipe and pushes the remaining bytes back. */
 async function readLine(input: Readable): Promise<string> {
+  const { afterFirstLine, UserTextDecoder } = await import('../../base/user-text.ts');
   let line: Buffer = Buffer.alloc(0);
   while (line.length <= LINE_BYTES_MAX) {
     const chunk = await nextChunk(input);
     if (chunk === undefined) break;
     line = Buffer.concat([line, chunk]);
-    const split = splitFirstLine(line);
-    if (split === undefined) continue;
-    if (split.rest.length > 0) input.unshift(split.rest);
-    line = split.line;
+    const rest = afterFirstLine(line);
+    if (rest === undefined) continue;
+    if (rest.length > 0) input.unshift(rest);
     break;
   }
-  return decodeUserText(line).text.split('\n')[0] ?? '';
+  return new UserTextDecoder().end(line).split('\n', 1)[0] ?? '';
 }
 
 /** Resolves with the next chunk of input, or undefined at its end. */

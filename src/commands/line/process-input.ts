@@ -4,9 +4,8 @@
  * etcdctl. Any other argument, such as a password or a path, must be UTF-8.
  */
 
-import { bytesToText } from '../../base/byte-text.ts';
+import { bytesToText, findEncodingFault, SAVE_AS_UTF8 } from '../../base/byte-text.ts';
 import { readProcSelf } from '../../base/proc-self.ts';
-import { findEncodingFault, SAVE_AS_UTF8 } from '../../base/user-text.ts';
 import { argumentsBeforeDashes, commandArguments, type ParsedArguments } from './arguments.ts';
 import { rejectArguments } from './errors.ts';
 

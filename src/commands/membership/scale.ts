@@ -12,7 +12,7 @@ import {
   type ReplicaName,
   replicaHosts,
 } from '../../base/replica-names.ts';
-import { readUserFile } from '../../base/user-file.ts';
+import { readUserFile } from '../../base/user-text.ts';
 import { formatEndpoint } from '../../client/routing/endpoint.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 

@@ -15,7 +15,8 @@ import {
   type Scalar,
 } from 'yaml';
 import { closestMatch } from '../../base/suggestions.ts';
-import { readUserFile, YAML_COMMENT } from '../../base/user-file.ts';
+import { YAML_COMMENT } from '../../base/user-file.ts';
+import { readUserFile } from '../../base/user-text.ts';
 import { type GivenSetting, parseSetting } from '../../server/settings/settings.ts';
 import {
   isSettingName,

@@ -11,9 +11,8 @@
 import { once } from 'node:events';
 import type { Readable, Writable } from 'node:stream';
 import type { LogStyle } from '../../../include/server.ts';
-import { textToBytes } from '../../base/byte-text.ts';
+import { bytesToText, textToBytes } from '../../base/byte-text.ts';
 import { printable, printableLines } from '../../base/printable.ts';
-import { UserTextDecoder } from '../../base/user-text.ts';
 import type { Output } from '../printers/printer.ts';
 import { LineQueue } from './line-queue.ts';
 import { sharedPipesDrained, writeOutput } from './shared-pipes.ts';
@@ -70,6 +69,9 @@ export const COLUMNS_DEFAULT = 80;
 /** Buffered output is flushed when it reaches this size. */
 const FLUSH_BYTES = 64 * 1024;
 
+/** The encoding that maps each byte to a character with that low byte. */
+const RAW_BYTES = 'x-user-defined';
+
 /** Creates a terminal from stdin, stdout and stderr streams. */
 export function createTerminal(
   streams: { input: Readable | undefined; output: Writable; errorOutput: Writable },
@@ -77,7 +79,7 @@ export function createTerminal(
 ): Terminal {
   let buffered: Buffer[] = [];
   let bufferedBytes = 0;
-  let lines: LineQueue | undefined;
+  let lines: Promise<LineQueue> | undefined;
   const flush = (): void => {
     if (bufferedBytes > 0) writeOutput(streams.output, Buffer.concat(buffered));
     buffered = [];
@@ -105,7 +107,7 @@ export function createTerminal(
     },
     nextLine: async (signal) => {
       lines ??= readLines(streams.input);
-      return lines.next(signal);
+      return (await lines).next(signal);
     },
     get input() {
       return streams.input;
@@ -131,26 +133,30 @@ function columnsOf(output: Writable): number {
   return columns > 0 ? columns : COLUMNS_DEFAULT;
 }
 
-function readLines(input: Readable | undefined): LineQueue {
+async function readLines(input: Readable | undefined): Promise<LineQueue> {
+  const { UserTextDecoder } = await import('../../base/user-text.ts');
   const lines = new LineQueue({ pause: () => input?.pause(), resume: () => input?.resume() });
   if (input === undefined || input.readableEnded) {
     lines.end();
     return lines;
   }
-  const decoder = new UserTextDecoder();
+  // `etcdctl txn` stores bytes that are not UTF-8, so input without a BOM keeps all its bytes.
+  const decoder = new UserTextDecoder(RAW_BYTES);
+  const push = (line: string): void =>
+    lines.push(decoder.encoding === RAW_BYTES ? bytesToText(Buffer.from(line, 'latin1')) : line);
   let partial = '';
   const add = (text: string): void => {
     const [first = '', ...rest] = text.split('\n');
     partial += first;
     for (const next of rest) {
-      lines.push(partial);
+      push(partial);
       partial = next;
     }
   };
   input.on('data', (chunk: Buffer) => add(decoder.write(chunk)));
   input.once('end', () => {
     add(decoder.end());
-    if (partial !== '') lines.push(partial);
+    if (partial !== '') push(partial);
     lines.end();
   });
   return lines;

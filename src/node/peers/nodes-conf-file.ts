@@ -1,7 +1,7 @@
 /** Reads a nodes.conf from disk. The parser is separate because it also runs in a browser. */
 
 import type { ClusterConfig } from '../../../include/node.ts';
-import { readUserFile } from '../../base/user-file.ts';
+import { readUserFile } from '../../base/user-text.ts';
 import { NODES_CONF_BYTES_MAX, parseNodesConf } from './nodes-conf.ts';
 
 /** Reads and parses a nodes.conf. @throws UserFileError, NodeFault */

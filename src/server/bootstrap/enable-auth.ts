@@ -4,7 +4,7 @@ import { AuthAction, ROOT } from '../../../include/kvstore.ts';
 import { ErrorCode, PASSWORD_BYTES_MAX } from '../../../include/rpc.ts';
 import { type ServerConfig, ServerError } from '../../../include/server.ts';
 import { ignoreCode } from '../../base/errors.ts';
-import { readUserFile } from '../../base/user-file.ts';
+import { readUserFile } from '../../base/user-text.ts';
 import type { MembershipClient } from './member-client.ts';
 import { type RunningMember, repeatUntilDone } from './running-member.ts';
 

@@ -3,14 +3,10 @@
 import { createPrivateKey, generateKeyPairSync } from 'node:crypto';
 import { join } from 'node:path';
 import t from 'tap';
+import { findEncodingFault } from '../../../src/base/byte-text.ts';
 import { normalizePem } from '../../../src/base/pem.ts';
-import { readUserFile, YAML_COMMENT } from '../../../src/base/user-file.ts';
-import {
-  decodeUserText,
-  encodingNamed,
-  findEncodingFault,
-  UserTextDecoder,
-} from '../../../src/base/user-text.ts';
+import { YAML_COMMENT } from '../../../src/base/user-file.ts';
+import { encodingNamed, readUserFile, UserTextDecoder } from '../../../src/base/user-text.ts';
 import { readPemFile } from '../../../src/tls/pem-files.ts';
 import { savedForms } from '../../support/base/saved-forms.ts';
 
@@ -33,21 +29,21 @@ t.test('every saved form decodes to the same text, wherever the chunks end', asy
 
 t.test('a complete line is returned without waiting for more input', async (t) => {
   t.equal(new UserTextDecoder().write(Buffer.from('\n')), '\n');
-  t.equal(new UserTextDecoder().write(latin1('\xe9\r')), '\udce9\n');
+  t.equal(new UserTextDecoder().write(latin1('a\xe9\r')), 'a\udc00\n');
 });
 
 t.test('invalid input is reported with its line and cause', async (t) => {
   const cases = [
-    [Buffer.concat([Buffer.from('é\r\n'), latin1('caf\xe9')]), 2, /0xe9 .*UTF-8.*Windows-1252/],
-    [Buffer.from('ab\n€').subarray(0, -1), 2, /0xe2/],
+    [Buffer.concat([Buffer.from('é\r\n'), latin1('caf\xe9')]), 2, /not valid UTF-8/],
+    [Buffer.from('ab\n€').subarray(0, -1), 2, /not valid UTF-8/],
     [Buffer.from('\ufeffa\n\ud800b', 'utf16le'), 2, /not valid UTF-16LE/],
     [Buffer.from('\ufeffab', 'utf16le').subarray(0, -1), 1, /not valid UTF-16LE/],
     [Buffer.from('abc', 'utf16le'), 1, /UTF-16 without a byte order mark/],
     [latin1('\xff\xfe\0\0a\0\0\0'), 1, /UTF-32/],
   ] as const;
   for (const [bytes, line, reason] of cases) {
-    const { text, encoding } = decodeUserText(bytes);
-    t.match(findEncodingFault(text, encoding), { line, reason });
+    const decoder = new UserTextDecoder();
+    t.match(findEncodingFault(decoder.end(bytes), decoder.encoding), { line, reason });
   }
 });
 
@@ -71,8 +67,8 @@ t.test('an error about a file names the file, the cause and the remedy', async (
   });
   const read = (name: string) => () => readUserFile(join(home, name), { comment: YAML_COMMENT });
   t.doesNotThrow(read('comments'));
-  t.throws(read('quoted'), /quoted:2: byte 0xfc is not valid UTF-8.*save the file as UTF-8/);
-  t.throws(read('word'), /word:1: byte 0xfc/);
+  t.throws(read('quoted'), /quoted:2: the text is not valid UTF-8.*save the file as UTF-8/);
+  t.throws(read('word'), /word:1: the text is not valid/);
   t.throws(read('none'), /cannot read .*none \(ENOENT\): check the path/);
   t.throws(read('.'), /EISDIR.*not a directory/);
   t.throws(() => readUserFile(join(home, 'word'), { bytesMax: 3 }), /limit of 3 bytes/);

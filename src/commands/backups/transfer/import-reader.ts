@@ -6,8 +6,9 @@
  *   consul kv export      {"key":"a","flags":0,"value":"MTA="}
  */
 
+import { findEncodingFault, SAVE_AS_UTF8 } from '../../../base/byte-text.ts';
 import { messageOf } from '../../../base/errors.ts';
-import { findEncodingFault, SAVE_AS_UTF8, UserTextDecoder } from '../../../base/user-text.ts';
+import { UserTextDecoder } from '../../../base/user-text.ts';
 import { decompressed } from './decompress.ts';
 import { inputError, type JsonObject, JsonObjects } from './json-objects.ts';
 import {

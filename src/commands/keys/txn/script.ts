@@ -6,7 +6,7 @@
  */
 
 import type { Condition, Operation, Transaction } from '../../../../include/client.ts';
-import { findEncodingFault, SAVE_AS_UTF8 } from '../../../base/user-text.ts';
+import { findEncodingFault, INVALID_TEXT, SAVE_AS_UTF8 } from '../../../base/byte-text.ts';
 import { CommandError, ExitCode } from '../../line/errors.ts';
 import { readCompare, type ScriptError } from './compare.ts';
 import { readOperation } from './operation.ts';
@@ -66,7 +66,7 @@ export async function readTransaction(source: ScriptSource): Promise<Transaction
         return found;
       }
       try {
-        if (!isEtcdctl) checkEncoding(line, lineNumber);
+        if (!isEtcdctl || hasLostBytes(line)) checkEncoding(line, lineNumber);
         found.push(acceptLine(line, lineNumber, read));
       } catch (error) {
         if (rest === 'skip') await skipParts(nextLine, PART_COUNT - partCount);
@@ -85,6 +85,11 @@ export async function readTransaction(source: ScriptSource): Promise<Transaction
     then: then.map(({ operation }) => operation),
     otherwise: otherwise.map(({ operation }) => operation),
   };
+}
+
+/** The surrogate pair of a valid character can end in the same code unit. */
+function hasLostBytes(line: string): boolean {
+  return new RegExp(INVALID_TEXT, 'u').test(line);
 }
 
 /** Rejects a line that is not valid text. etcdctl stores its bytes instead. */

@@ -81,7 +81,7 @@ t.test('every import format gives the same pairs, in every saved form', async (t
 t.test('import writes nothing unless the whole input is valid', async (t) => {
   const good = Array.from({ length: 5_000 }, (_, i) => `{"key":"k${i}","value":""}\n`).join('');
   const cases = [
-    [latin1(`${good}{"key":"a","value":"caf\xe9"}`), /line 5001: byte 0xe9 .*UTF-8.*--encoding/],
+    [latin1(`${good}{"key":"a","value":"caf\xe9"}`), /line 5001: the text .*UTF-8.*--encoding/],
     [`${good}{"key":"a","value":"b\n{}`, /line 5001: a string has no closing quote/],
     [`${good}{"key":"a","value":"${'v'.repeat(2_000_000)}"}`, /line 5001: .*too large/],
     [`[${good}`, /a \] is missing/],
@@ -153,11 +153,16 @@ t.test('txn and shell scripts run in every saved form', async (t) => {
 
 t.test('a script that is not UTF-8 is rejected; etcdctl keeps its bytes', async (t) => {
   const script = latin1('\nput a "caf\xe9"\n\n\n');
-  t.match(await run('txn', script), { exitCode: 3, err: /line 2: byte 0xe9 is not valid UTF-8/ });
-  t.match(await run('shell', script), { exitCode: 128, err: /byte 0xe9 is not valid UTF-8/ });
+  t.match(await run('txn', script), { exitCode: 3, err: /line 2: the text is not valid UTF-8/ });
+  t.match(await run('shell', script), { exitCode: 128, err: /the text is not valid UTF-8/ });
   t.strictSame(await takePairs(), []);
   await run(['etcdctl', 'txn', '--endpoints', endpoint], script);
   t.strictSame(await takePairs(), ['a=caf\udce9']);
+  const marked = Buffer.concat([Buffer.from('\ufeff'), script]);
+  const outcome = await run(['etcdctl', 'txn', '--endpoints', endpoint], marked);
+  t.match(outcome, { exitCode: 3, err: /line 2: the text is not valid UTF-8/ }, 'after a BOM');
+  await run(['etcdctl', 'txn', '--endpoints', endpoint], '\nput a \u{1f400}\n\n\n');
+  t.strictSame(await takePairs(), ['a=\u{1f400}']);
 });
 
 t.test('text after the last section of a txn is an error, also for etcdctl', async (t) => {

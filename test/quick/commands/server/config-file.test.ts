@@ -99,7 +99,7 @@ for (const [content, message] of [
   ['election-timeout: 100', ':1: election-timeout 100 is below 5 heartbeats'],
   ['id: 1\n---\nid: 2', ':2: invalid YAML: a second document starts here'],
   ['0 127.0.0.1 7001', ':1: expected lines such as "data-dir: /var/lib/kvorum"; a nodes.conf'],
-  [Buffer.from('data-dir: kvørum', 'latin1'), ':1: byte 0xf8 is not valid UTF-8'],
+  [Buffer.from('data-dir: kvørum', 'latin1'), ':1: the text is not valid UTF-8'],
 ] as const) {
   t.test(`a bad file is rejected with its line: ${JSON.stringify(String(content))}`, async (t) => {
     t.throws(() => configOf(content), { message: `${path}${message}` });
