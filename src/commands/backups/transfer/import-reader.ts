@@ -73,7 +73,9 @@ export class ImportReader {
   #pairsOf(text: string): ImportedPair[] {
     const fault = findEncodingFault(text, this.#decoder.encoding);
     if (fault !== undefined) {
-      const remedy = `${SAVE_AS_UTF8}, or name its encoding, such as --encoding windows-1252`;
+      const remedy =
+        `${SAVE_AS_UTF8}, or name its encoding, such as --encoding windows-1252; ` +
+        'if it is compressed with anything but gzip, decompress it first';
       throw inputError(this.#objects.line + fault.line - 1, `${fault.reason}; ${remedy}`);
     }
     const pairs: ImportedPair[] = [];

@@ -4,7 +4,7 @@ import { exec } from 'node:child_process';
 import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
 import { promisify } from 'node:util';
-import { gzipSync } from 'node:zlib';
+import { gzipSync, zstdCompressSync } from 'node:zlib';
 import t from 'tap';
 import { bytesToText } from '../../../../src/base/byte-text.ts';
 import { ImportReader } from '../../../../src/commands/backups/transfer/import-reader.ts';
@@ -92,6 +92,7 @@ t.test('import writes nothing unless the whole input is valid', async (t) => {
     ['{"kvs":[{"key":"a b","value":""}]}', /expected key to be a base64 string/],
     [Buffer.from(LINES, 'utf16le'), /UTF-16 without a byte order mark/],
     [gzipSync(good).subarray(0, -4), /gzipped input is corrupt or incomplete/],
+    [zstdCompressSync(good), /anything but gzip, decompress it first/],
     [gzipSync(`${good}x`), /line 5001/],
   ] as const;
   for (const [input, err] of cases) {

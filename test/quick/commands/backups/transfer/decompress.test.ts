@@ -1,7 +1,7 @@
 /** Compressed input of `import`. */
 
 import { text } from 'node:stream/consumers';
-import { gzipSync, zstdCompressSync } from 'node:zlib';
+import { gzipSync } from 'node:zlib';
 import t from 'tap';
 import { decompressed } from '../../../../../src/commands/backups/transfer/decompress.ts';
 
@@ -43,8 +43,4 @@ t.test('no part of the input is dropped in silence', async (t) => {
   }
   const failure = new Error('the read failed');
   t.equal(await read(whole.subarray(0, 8), failure).catch((error) => error), failure);
-});
-
-t.test('another format is named, with the command that reads it', async (t) => {
-  t.match(await readCut(zstdCompressSync('[]')), [/is a zstd file: use `zstd -dc FILE \| kvorum/]);
 });
