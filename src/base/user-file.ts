@@ -11,9 +11,6 @@ const FILE_BYTES_MAX = 16 * 1024 * 1024;
 
 const READ_BYTES = 64 * 1024;
 
-/** For `comment`: a `#` outside quotes, at the start of a line or after a space. */
-export const YAML_COMMENT = /^(?:[^"'#]|"[^"]*"|'[^']*'|(?<=\S)#)*(?<!\S)#/;
-
 const REMEDIES: ReadonlyMap<string, string> = new Map([
   ['EACCES', "check the file's owner and mode"],
   ['EISDIR', 'specify a file, not a directory'],

@@ -6,12 +6,13 @@
  * Source: the JSON tags of etcd's embed.Config, 3.4 to 3.7.
  */
 
+import type { Document, ScalarTag, SchemaOptions } from 'yaml';
+import { messageOf } from '../../base/errors.ts';
 import { isObject, type UncheckedObject } from '../../base/objects.ts';
 import { startupError } from '../line/errors.ts';
 import { ETCD_FLAGS, type FlagKind } from './flags.ts';
-import { checkValue, type GivenFlags } from './go-flags.ts';
+import { checkValue, type GivenFlags, parseGoInteger } from './go-flags.ts';
 import { checkUnknownSetting, type UnknownSetting } from './security-settings.ts';
-import { readYamlFile } from './yaml-file.ts';
 
 /** Sections whose keys are flags with a prefix, unless RENAMED_KEYS lists them. */
 const SECTIONS: ReadonlyMap<string, string> = new Map([
@@ -58,6 +59,20 @@ const COMMAND_LINE_ONLY = ['version', 'config-file', 'check-config'];
 const WITHOUT_EFFECT = 'client-transport-security.skip-client-san-verification';
 const NO_SAN_CHECK = "only a peer's certificate is checked against its address";
 
+/** A number, which may be written as `0x10`, `10_000` or `1e4`, becomes decimal text. */
+const NUMBER: ScalarTag = {
+  tag: 'tag:yaml.org,2002:int',
+  default: true,
+  test: /^[-+]?(?:0[xob][\da-f_]+|\d[\d_]*(?:\.\d*)?(?:e[-+]?\d+)?)$/i,
+  resolve: (text) => {
+    const value = parseGoInteger(text) ?? Number(text.replaceAll('_', ''));
+    return Number.isNaN(value) ? text : String(value);
+  },
+};
+
+/** A setting's type decides what a scalar means, so every scalar but null is text. */
+const SCHEMA: SchemaOptions = { schema: 'failsafe', customTags: ['null', NUMBER], merge: true };
+
 /** Maximum nesting depth. etcd's file has four levels; the limit stops a circular YAML alias. */
 const DEPTH_MAX = 8;
 
@@ -69,8 +84,12 @@ const DEPTH_MAX = 8;
 export async function readConfigFile(
   path: string,
 ): Promise<{ readonly given: GivenFlags; readonly warnings: readonly string[] }> {
-  const { map, repeatedKeys } = await readYamlFile(path);
-  const warnings = repeatedKeys.map((key) => `${key} is repeated in ${path}: the last one applies`);
+  const { readYamlFile } = await import('../server/yaml-file.ts');
+  const { document, repeatedKeys } = readYamlFile(path, SCHEMA);
+  const map = mapOf(document, path);
+  const warnings = [...repeatedKeys].map(
+    (key) => `${key} is repeated in ${path}: the last one applies`,
+  );
   const given = new Map<string, string>();
   const misplaced = new Map<string, string>();
   const unknown: UnknownSetting[] = [];
@@ -100,6 +119,18 @@ export async function readConfigFile(
   const all = new Map([...misplaced, ...given]);
   for (const setting of unknown) checkUnknownSetting(setting, all);
   return { given: all, warnings };
+}
+
+/** A repeated key replaces the earlier one. @throws CommandError */
+function mapOf(document: Document, path: string): UncheckedObject {
+  let content: unknown;
+  try {
+    content = document.toJS() ?? {};
+  } catch (cause) {
+    throw startupError(`${path}: invalid YAML: ${messageOf(cause)}`);
+  }
+  if (isObject(content)) return content;
+  throw startupError(`${path} is not a map of flags: expected lines "name: value"`);
 }
 
 /** Yields each value that is not a map, with the dotted path of its key. */

@@ -3,20 +3,8 @@
  * Every key and value is checked, even one that a flag overrides, and each error names its line.
  */
 
-import {
-  type Document,
-  isAlias,
-  isMap,
-  isNode,
-  isScalar,
-  isSeq,
-  LineCounter,
-  parseDocument,
-  type Scalar,
-} from 'yaml';
+import { type Document, isAlias, isMap, isNode, isScalar, isSeq, type Scalar } from 'yaml';
 import { closestMatch } from '../../base/suggestions.ts';
-import { YAML_COMMENT } from '../../base/user-file.ts';
-import { readUserFile } from '../../base/user-text.ts';
 import { type GivenSetting, parseSetting } from '../../server/settings/settings.ts';
 import {
   isSettingName,
@@ -26,6 +14,7 @@ import {
 } from '../../server/settings/table.ts';
 import { type CommandError, startupError } from '../line/errors.ts';
 import type { FileSettings } from './flags.ts';
+import { readYamlFile } from './yaml-file.ts';
 
 /** The booleans of YAML 1.1, which many people and tools still write. */
 const OLDER_BOOLEANS = new Map([
@@ -37,29 +26,7 @@ const OLDER_BOOLEANS = new Map([
 
 /** Reads a config file. @throws CommandError, ServerError, KvorumError, UserFileError */
 export function readConfigFile(path: string): FileSettings {
-  const lineCounter = new LineCounter();
-  const options = { lineCounter, prettyErrors: false, uniqueKeys: false };
-  const text = readUserFile(path, {
-    what: 'the config file',
-    remedy: 'check --config',
-    comment: YAML_COMMENT,
-  });
-  const document = parseDocument(text, options);
-  const lineAt = (offset = 0): string => `${path}:${lineCounter.linePos(offset).line}`;
-  // YAML would take this space, which comes with text copied from a web page, as part of the key.
-  const pasted = text.search(/^[\w-]+:\u00a0/m);
-  if (pasted >= 0) {
-    throw startupError(
-      `${lineAt(pasted)}: a no-break space follows the colon; type a normal space`,
-    );
-  }
-  const [problem] = [...document.errors, ...document.warnings];
-  if (problem !== undefined) {
-    const isSecond = problem.code === 'MULTIPLE_DOCS';
-    const reason = isSecond ? 'a second document starts here; remove the ---' : problem.message;
-    const hint = problem.code === 'BAD_ALIAS' ? "; write '*' in quotes" : '';
-    throw startupError(`${lineAt(problem.pos[0])}: invalid YAML: ${reason}${hint}`);
-  }
+  const { document, lineAt } = readYamlFile(path);
   const { contents } = document;
   const settings = new Map<SettingName, GivenSetting>();
   if (contents === null || isEmpty(contents)) return settings;

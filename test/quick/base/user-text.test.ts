@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import t from 'tap';
 import { findEncodingFault } from '../../../src/base/byte-text.ts';
 import { normalizePem } from '../../../src/base/pem.ts';
-import { YAML_COMMENT } from '../../../src/base/user-file.ts';
 import { encodingNamed, readUserFile, UserTextDecoder } from '../../../src/base/user-text.ts';
+import { YAML_COMMENT } from '../../../src/commands/server/yaml-file.ts';
 import { readPemFile } from '../../../src/tls/pem-files.ts';
 import { savedForms } from '../../support/base/saved-forms.ts';
 

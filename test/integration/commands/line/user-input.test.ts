@@ -193,7 +193,7 @@ t.test('a password is the same in every saved form, and must be valid text', asy
   for (const [form, bytes] of savedForms(`${password}\n${password}\n`)) {
     if (!form.endsWith(' CR')) t.equal(await read(bytes), password, form);
   }
-  await t.rejects(read(latin1('p\xe4\np\xe4\n')), /in the password, byte 0xe4 is not valid UTF-8/);
+  await t.rejects(read(latin1('p\xe4\np\xe4\n')), /in the password, the text is not valid UTF-8/);
 });
 
 t.test('whitespace around a piped password is kept, with a warning', async (t) => {

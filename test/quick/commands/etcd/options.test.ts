@@ -331,7 +331,7 @@ for (const [name, args, message, code = 1, environment = {}] of refused) {
 
 t.test('a config file that is not a YAML map is rejected', async (t) => {
   await t.rejects(readOptions(['--config-file', yaml('- a')], {}), /is not a map of flags/);
-  await t.rejects(readOptions(['--config-file', yaml('a: [')], {}), /cannot read/);
+  await t.rejects(readOptions(['--config-file', yaml('a: [')], {}), /:1: invalid YAML: /);
 });
 
 t.test('flags are also accepted under their older experimental names', async (t) => {
