@@ -53,6 +53,7 @@ const PLACED_COLUMNS: Columns<Row> = {
 };
 
 const COPY_NOTICE = 'This cluster is a read-only copy until `kvorum migrate --cutover`.\n';
+const FENCE_NOTICE = 'This cluster is fenced: it rejects writes until `kvorum fence disable`.\n';
 
 type Standing = Pick<
   StandingReply,
@@ -66,6 +67,7 @@ type Row = StatusRow &
     readonly conflict: ConflictKind | undefined;
     readonly isRejoining: true | undefined;
     readonly isCopy: true | undefined;
+    readonly isFenced: true | undefined;
     readonly foreignNodes: readonly ForeignNode[] | undefined;
     readonly hasStaleEtcdDatabase: true | undefined;
     readonly wait: Explanation | undefined;
@@ -107,6 +109,7 @@ export function printClusterStatus(
       conflict: conflict?.kind,
       isRejoining: isRejoining || undefined,
       isCopy: status?.isCopy,
+      isFenced: status?.isFenced,
       foreignNodes: sample && foreignNodesOf(sample),
       hasStaleEtcdDatabase: (sample && numberOf(sample, STALE_DATABASE_METRIC) === 1) || undefined,
       wait: sample && explanationOf(sample, WAIT_METRIC),
@@ -141,7 +144,7 @@ export function printClusterStatus(
   const hasConflict = rows.some(({ conflict, foreignNodes }) => conflict ?? foreignNodes);
   if (hasConflict) output('Run `kvorum diagnose` for the next step.\n');
   output(formatWarnings(rows.filter((row) => row.hasStaleEtcdDatabase).map(describeStale)));
-  if (rows.some(({ isCopy }) => isCopy)) output(COPY_NOTICE);
+  output(describeReadOnly(rows));
   if (backup !== undefined) output(describeBackup(backup));
   const advice = [
     ...rows.flatMap(progressLines),
@@ -213,6 +216,11 @@ function placedConfiguration(
   return newest && usesPlacement(newest) ? newest : undefined;
 }
 
+function describeReadOnly(rows: readonly Row[]): string {
+  if (rows.some(({ isFenced }) => isFenced)) return FENCE_NOTICE;
+  return rows.some(({ isCopy }) => isCopy) ? COPY_NOTICE : '';
+}
+
 function describeBackup(backup: BackupView): string {
   const { target, timeline, revision, ageSeconds, error, retentionError } = backup;
   const newest = `last good backup ${Math.round(ageSeconds ?? 0)} s ago, revision ${revision}`;
@@ -245,6 +253,7 @@ function fieldsOf(row: Row, backup: BackupView | undefined): string {
     Conflict: row.conflict,
     IsRejoining: row.isRejoining,
     IsCopy: row.isCopy,
+    IsFenced: row.isFenced,
     ForeignNode: row.foreignNodes?.map(describeForeign),
     HasStaleEtcdDatabase: row.hasStaleEtcdDatabase,
     Wait: describeExplanation(row.wait),

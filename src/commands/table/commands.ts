@@ -55,6 +55,7 @@ const TOPICS: Readonly<Record<string, Modules>> = {
     compaction: () => import('../maintenance/compaction.ts'),
     defrag: () => import('../maintenance/defrag.ts'),
     alarm: () => import('../maintenance/alarm.ts'),
+    fence: () => import('../maintenance/fence.ts'),
     quota: () => import('../maintenance/quota.ts'),
     'rate-limit': () => import('../maintenance/rate-limit.ts'),
     session: () => import('../maintenance/session.ts'),
