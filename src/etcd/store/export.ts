@@ -208,7 +208,8 @@ class Conversion {
       putRevision(this.#writerFor(Bucket.Key), main, key.readUInt32BE(8), kv, isDeletion(value));
     } else if (table === Table.Leases) {
       const lease = decodeLease(readLease(key, 0), value);
-      this.#writerFor(Bucket.Lease).put(key, encodeLease(lease));
+      // By default etcd never clears a checkpoint, so each renewal would give only that time.
+      this.#writerFor(Bucket.Lease).put(key, encodeLease({ ...lease, remainingSeconds: 0 }));
     } else if (table === Table.Auth) addAuthPair(this.#auth, key, value);
     else if (table === Table.Meta && isStateKey(key)) this.#handleState(value);
     else if (table === Table.Meta && isAlarmsKey(key)) this.#alarms = decodeAlarms(value) ?? [];

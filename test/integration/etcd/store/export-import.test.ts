@@ -15,7 +15,7 @@ import { ErrorCode } from '../../../../include/rpc.ts';
 import { createRandom } from '../../../../src/base/random.ts';
 import { BoltReader } from '../../../../src/etcd/bbolt/reader.ts';
 import { crc32c } from '../../../../src/etcd/crc32c.ts';
-import { Bucket, readRoles } from '../../../../src/etcd/database/database.ts';
+import { Bucket, readLeases, readRoles } from '../../../../src/etcd/database/database.ts';
 import { encodeRevisionKey } from '../../../../src/etcd/database/encode.ts';
 import { importEtcdDatabase } from '../../../../src/etcd/store/import.ts';
 import { DATA_VERSIONS } from '../../../../src/kvstore/records/replay-rules.ts';
@@ -47,7 +47,7 @@ function show(store: Store): object {
     past.push(typeof result === 'number' ? `refused ${result}` : showRange(result));
   }
   const leases: Lease[] = [];
-  store.visitLeases((lease) => leases.push({ ...lease, grantIndex: 0 }));
+  store.visitLeases((lease) => leases.push({ ...lease, grantIndex: 0, remainingSeconds: 0 }));
   const keys = leases.map(({ id }) => store.leaseKeys(id).map(String));
   const hashes = KEYS.map((name) => store.auth.passwordHash(name));
   const roles = KEYS.map((name) => store.auth.user(name)?.roles);
@@ -71,6 +71,15 @@ t.test('a store is unchanged by an export to etcd and an import', async (t) => {
     );
     t.equal(hashes[0], hashes[1], `seed ${seed}: the history is byte-identical`);
   }
+});
+
+t.test('a lease is exported without its checkpoint, which etcd would never clear', async (t) => {
+  const source = await openStore(createMemoryLocation());
+  source.leaseGrant({ id: 5n, ttlSeconds: 900 });
+  source.leaseCheckpoint({ checkpoints: [{ id: 5n, remainingSeconds: 30 }] });
+  account(source);
+  const leases = readLeases(new BoltReader(sourceOf(await savedFor(source))));
+  t.strictSame([...leases], [{ id: 5n, ttlSeconds: 900, remainingSeconds: 0 }]);
 });
 
 t.test('long keys survive export and import, even if leased or deleted', async (t) => {
