@@ -1,5 +1,6 @@
 /** `kvorum fence` on real processes: all members and protocols, restarts, restores, downgrades. */
 
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { ErrorCode, PROTOCOL_VERSION } from '../../include/rpc.ts';
@@ -34,6 +35,8 @@ t.test('a fence holds on every member and in every protocol, also after a restar
   await t.rejects(client.put('a', '1'), READ_ONLY);
   await t.rejects(client.revokeLease(lease), READ_ONLY);
   await t.rejects(client.addRole('new'), READ_ONLY);
+  for (const line of ['quota set app/ --keys 10', `compaction ${revision}`, 'v2 rm /brief'])
+    t.match(await runAt(follower, line), { errorOutput: 'is fenced' }, line);
   for (const port of ports) {
     const send = (method: string, path: string, body: string) => async () => {
       const sent = fetch(`http://127.0.0.1:${port}${path}`, { method, body });
@@ -76,6 +79,19 @@ t.test('the snapshot and the backup of a fenced cluster give a writable one', as
     const { prevKv } = await cluster.client().put('a', 'new', { prevKv: true });
     t.equal(`${prevKv?.value}`, 'kept', line);
   }
+});
+
+t.test('a fenced member refuses a root password, and stays fenced when forced', async (t) => {
+  const cluster = await startCluster(t, { size: 1 });
+  await cluster.untilVersion([0], PROTOCOL_VERSION);
+  for (const line of ['put a 1', 'fence enable']) await runAt(cluster.endpoints[0], line);
+  await cluster.stop(0);
+  writeFileSync(join(cluster.directory, 'password'), 'secret');
+  const serve = ['serve', '--id=0', '--data-dir=node-0', '--root-password-file=password'];
+  const { errorOutput } = await runCommand(serve, { cwd: cluster.directory });
+  t.match(errorOutput, /cannot change a fenced cluster.*kvorum fence disable/s);
+  await cluster.start(0, ['--force-new-cluster']);
+  await t.rejects(cluster.client().put('a', '2'), READ_ONLY);
 });
 
 t.test('only root can raise or lift a fence, and users log in behind it', async (t) => {

@@ -67,9 +67,14 @@ export function checkStart(start: Start, directory: DirectoryFacts, store: Store
 
 /** @throws NodeFault if the member would wait for a root that it cannot create */
 function checkRootCreatable({ createsRoot, dataDir }: Start, store: Store): void {
-  if (createsRoot !== true || !store.copy.isFollowing() || store.auth.status().isEnabled) return;
-  const what = '--root-password-file cannot change the read-only copy of a migration';
-  const remedy = 'enable authentication in the source first, or add the flag after the cutover';
+  if (createsRoot !== true || !store.copy.isReadOnly() || store.auth.status().isEnabled) return;
+  const [cluster, remedy] = store.copy.isFenced()
+    ? ['a fenced cluster', 'start without the flag, and add it after `kvorum fence disable`']
+    : [
+        'the read-only copy of a migration',
+        'enable authentication in the source first, or add the flag after the cutover',
+      ];
+  const what = `--root-password-file cannot change ${cluster}`;
   throw new NodeFault(FaultKind.Configuration, what, { path: dataDir, remedy });
 }
 

@@ -189,7 +189,8 @@ const WRITES: { readonly [Each in Command as Each['type']]: WriteHandler<Each> }
     apply: (store, { body }) => store.quotas.change(body),
     reply: headerOnly,
     ...NO_KEYS,
-    makesHistory: never,
+    // A copy's source has no quotas, so the operator may set them before the cutover.
+    makesHistory: ({ copy }) => copy.isFenced(),
     isDated: true,
     summary: () => '(quota)',
   },
