@@ -11,3 +11,6 @@ export function cannotFollow(reason: string): MigrationError {
   const remedy = 'restore a new snapshot of the source and run migrate again';
   return new MigrationError(`${reason}: ${remedy}`);
 }
+
+/** The remedy for a kvorum that has writes which etcd lacks. */
+export const WAY_BACK = "go back with `kvorum fence enable` and a snapshot in etcd's format";

@@ -80,11 +80,14 @@ export class Fence {
   }
 }
 
-/** Throws if kvorum has already taken over the address at which etcd is expected. */
-export async function refuseSelf(channel: EtcdChannel, clusterId: bigint): Promise<void> {
+/** Throws if kvorum serves the address at which etcd is expected. */
+export async function refuseSelf(
+  channel: EtcdChannel,
+  clusterId: bigint,
+  remedy: string,
+): Promise<void> {
   const member = channel.member();
   if ((await member.call(MaintenanceService.Alarm)).header?.cluster_id !== clusterId) return;
-  const remedy = 'keep it if the migration is complete, or else stop it and start etcd there';
   throw new MigrationError(`kvorum itself serves ${member.origin}: ${remedy}`);
 }
 

@@ -6,7 +6,7 @@ import { CopyAction, CopyPhase } from '../../include/kvstore.ts';
 import type { CopyReply, StatusReply } from '../../include/rpc.ts';
 import { messageOf } from '../base/errors.ts';
 import { CopyWriter, claimCopy } from './copy.ts';
-import { MigrationError } from './errors.ts';
+import { MigrationError, WAY_BACK } from './errors.ts';
 import type { EtcdChannel } from './etcd-channel.ts';
 import { createEtcdSide } from './etcd-side.ts';
 import { Fence, readAuthVersion, refuseSelf, refuseV2Keys } from './fence.ts';
@@ -17,7 +17,7 @@ import { type KvorumAccess, refuseMissingServices, refuseUnwritable } from './re
 import { RevisionWriter } from './revision-writer.ts';
 import type { Side } from './side.ts';
 import type { Task } from './task.ts';
-import { type Agreement, verify } from './verify.ts';
+import { type Agreement, checkOrder, verify } from './verify.ts';
 import { acceptDenial, verifyKeys } from './without-root.ts';
 
 /** Milliseconds between two rounds of replaying. */
@@ -33,6 +33,10 @@ const FENCE_LAG_MS_MAX = 500;
 const DISARMED = 'stop whatever disarms its alarms, and run this command again';
 const BOTH_WRITABLE =
   'kvorum was promoted earlier and may lack writes: use --abort, or restore a new snapshot';
+
+/** The remedies for finding kvorum at etcd's address: at a cutover, and on the way back. */
+const TAKEN_OVER = 'keep it if the migration is complete, or else stop it and start etcd there';
+const NOT_RESTORED = 'pass an etcd that was restored with a new --initial-cluster-token to --to';
 
 const MANUAL_ABORT =
   'if no client has written to kvorum, stop all its members and run `etcdctl alarm disarm`';
@@ -66,6 +70,8 @@ export async function checkWayBack(
     const { isFenced, isCopy } = await task.retry('the source', () => currentStatus(client));
     return isFenced ?? isCopy ?? false;
   };
+  const { clusterId } = await task.retry('the source', () => client.status());
+  await task.retry('the destination', () => refuseSelf(channel, clusterId, NOT_RESTORED));
   const wasReadOnly = await isReadOnly();
   // Their holders still renew them in kvorum.
   if (wasReadOnly) await renewLeases(task, destination);
@@ -73,6 +79,8 @@ export async function checkWayBack(
     ? verify(task, source, destination, 'source')
     : compare(task, source, destination, undefined));
   const sourceRevision = await task.retry('the source', source.revision);
+  // A lease that has expired in etcd since its snapshot has taken its keys along.
+  checkOrder(sourceRevision, await task.retry('the destination', destination.revision));
   const text = describe(agreement, sourceRevision);
   const remedy = 'run `kvorum fence enable`, and restore a new snapshot';
   if (sourceRevision > agreement.revision)
@@ -199,7 +207,7 @@ export async function cutOver(
     throw new MigrationError(`the destination is not a read-only copy: ${remedy}`);
   }
   const done = 'cutover complete: stop etcd before any client writes to kvorum';
-  await task.retry('the source', () => refuseSelf(channel, claim.clusterId));
+  await task.retry('the source', () => refuseSelf(channel, claim.clusterId, TAKEN_OVER));
   const fence = new Fence(channel, claim);
   if (claim.phase !== CopyPhase.Following) {
     await task.retry('the source', () => fence.confirm(BOTH_WRITABLE));
@@ -262,14 +270,12 @@ export async function abortCutover(task: Task, { kvorum, channel }: Clusters): P
       throw task.signal.aborted ? error : refusal(`${messageOf(error)}: ${MANUAL_ABORT}`);
     });
   const { clusterId } = await atCopy(() => client.status());
-  await task.retry('the source', () => refuseSelf(channel, clusterId));
+  await task.retry('the source', () => refuseSelf(channel, clusterId, TAKEN_OVER));
   const claim = await atCopy(() => claimCopy(client, CopyAction.Demote));
   if (claim === undefined) throw refusal(`the destination is not a copy: ${MANUAL_ABORT}`);
   if (claim.phase !== CopyPhase.Following) {
     const what = "kvorum's keys, leases or users have changed since the cutover";
-    throw refusal(
-      `${what}: go back with \`kvorum snapshot save --format etcd\`, or ${MANUAL_ABORT}`,
-    );
+    throw refusal(`${what}: ${WAY_BACK}, or ${MANUAL_ABORT}`);
   }
   task.log('kvorum is read-only: lifting the fence');
   await task.retry('the source', () => new Fence(channel, claim).liftEarlier());

@@ -2,20 +2,35 @@
 
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { createSystemClock } from '../../src/base/clock.ts';
 import { connect } from '../../src/client/connect.ts';
+import { checkWayBack } from '../../src/migration/runner.ts';
+import { Task } from '../../src/migration/task.ts';
 import { Child } from '../support/child.ts';
 import { runCommand } from '../support/cluster/processes.ts';
+import { connectEtcd, remove } from '../support/conformance/etcd-writes.ts';
 import { etcdctl, PATIENT } from '../support/conformance/etcdctl.ts';
 import { startAsEtcd, startEtcd } from '../support/conformance/servers.ts';
 import { lostOf, startWriter, storedBelow } from '../support/migration/ledger.ts';
 import { guideBlock, Site } from '../support/migration/site.ts';
 import { needs, skipFileWithout } from '../support/requirements.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { nextPoll, until } from '../support/wait.ts';
 
 skipFileWithout('etcd', 'etcdctl', 'curl');
 t.setTimeout(900_000);
 
 const PATRONI_WRITER = join(import.meta.dirname, '../support/migration/patroni-writer.py');
+
+/** Long enough for a busy machine to start etcd and the comparison. */
+const LEASE_SECONDS = 30;
+
+/** Lets a lease that outlasts the test's own expire in another etcd. */
+async function outwaitLease(t: Test): Promise<void> {
+  const etcd = connectEtcd(t, await startEtcd(t));
+  await etcd.grantLease(1n, LEASE_SECONDS + 2);
+  await until(async () => (await etcd.leases()).length === 0, { pause: nextPoll });
+}
 
 function startPatroniWriter(t: Test, site: Site) {
   const hosts = site.urls('etcd').map((url) => new URL(url).host);
@@ -39,16 +54,21 @@ t.test("Patroni's client and a native one lose no write", needs('patroni'), asyn
     const { revision } = await client.put(`native/${number}`, 'value');
     return `native/${number}@${revision}`;
   });
+  const { id: lease } = await client.holdLease(LEASE_SECONDS);
+  await client.put('leased/key', 'value', { lease });
   site.prepareRollback();
 
   await Promise.all([patroni.progress(), native.progress()]);
   await site.run(guideBlock('back.db'));
-  await site.run('kvorum fence disable --endpoints $ETCD $TLS; on_all systemctl stop etcd-check');
+  await site.run('kvorum fence disable --endpoints $ETCD $TLS');
   await site.run('on_all rm -r /var/lib/etcd-back /var/lib/etcd-back-wal; rm back.db');
 
   await Promise.all([patroni.progress(), native.progress()]);
   await site.run(guideBlock('back.db'));
+  await outwaitLease(t);
   await site.run(guideBlock('enable etcd'));
+  const leased = await storedBelow(site.channel('etcd'), 'leased/');
+  t.equal(leased.length, 1, 'a pause between the steps ends no lease that its holder renews');
   await patroni.progress();
   await Promise.all([patroni.child.stop('SIGKILL'), native.stop()]);
   const written = { 'patroni/': patroni.acknowledged(), 'native/': native.acknowledged };
@@ -68,7 +88,8 @@ async function startPair(t: Test, lines: readonly string[]) {
   await etcdctl(endpoint, [...PATIENT, 'snapshot', 'save', file]);
   await etcdctl('', ['snapshot', 'restore', file, `--data-dir=${data}`]);
   const etcd = await startEtcd(t, [`--data-dir=${data}`]);
-  return { run, verify: (flags = '') => run(`migrate --to ${etcd} --verify ${flags}`.trim()) };
+  const verify = (flags = '') => run(`migrate --to ${etcd} --verify ${flags}`.trim());
+  return { endpoint, etcd, run, verify };
 }
 
 t.test('the comparison fails unless kvorum is fenced, and etcd has all its changes', async (t) => {
@@ -87,6 +108,30 @@ t.test('the comparison fails unless kvorum is fenced, and etcd has all its chang
     output: 'but the source is ahead, at revision 3',
     errorOutput: 'etcd lacks the writes after revision 2',
   });
+});
+
+t.test('kvorum is not compared with itself', async (t) => {
+  const { endpoint, run } = await startPair(t, ['put a 1', 'fence enable']);
+  const refusal = { code: 1, output: /^$/, errorOutput: 'kvorum itself serves' };
+  t.match(await run(`migrate --to ${endpoint} --verify`), refusal);
+});
+
+t.test('the comparison fails if etcd loses a key after its snapshot', async (t) => {
+  const pair = await startPair(t, ['put a 1', 'fence enable']);
+  const etcd = connectEtcd(t, pair.etcd);
+  const client = connect({ endpoints: [pair.endpoint] });
+  t.teardown(() => client.close());
+  const snapshot: typeof client.snapshot = async (...args) => {
+    await etcd.write([remove('a')]);
+    return client.snapshot(...args);
+  };
+  const observer = { progressPauseMs: 0, onProgress: () => {}, onMessage: () => {} };
+  const task = new Task(createSystemClock(), observer, new AbortController().signal, true);
+  t.teardown(() => task.stop());
+  const kvorum = { client: { ...client, snapshot }, scheme: 'http', files: {} } as const;
+  const clusters = { kvorum, channel: etcd.channel, isFromEtcd: false };
+  const check = checkWayBack(task, clusters, { v2Keys: false, extensions: false });
+  await t.rejects(check, /at revision 3, ahead of the source at 2/);
 });
 
 t.test('data that etcd cannot take fails the comparison until it is discarded', async (t) => {

@@ -8,7 +8,7 @@ import { ErrorCode } from '../../../include/rpc.ts';
 import { createSystemClock } from '../../base/clock.ts';
 import { hasCode } from '../../base/errors.ts';
 import { quoteShellWord } from '../../base/shell-word.ts';
-import { cannotFollow, MigrationError } from '../../migration/errors.ts';
+import { cannotFollow, MigrationError, WAY_BACK } from '../../migration/errors.ts';
 import type { EtcdOptions } from '../../migration/etcd-channel.ts';
 import type { Clusters, Outcome } from '../../migration/runner.ts';
 import type { Observer } from '../../migration/task.ts';
@@ -160,7 +160,7 @@ function checkModes(argv: Argv): void {
   const [mode, other] = MODES.filter((name) => argv[name]);
   if (other !== undefined) rejectArguments(`--${mode} cannot be combined with --${other}`);
   if (argv.from !== undefined) return;
-  rejectArguments(`--${mode} needs --from: go back with \`kvorum snapshot save --format etcd\``);
+  rejectArguments(`--${mode} needs --from: ${WAY_BACK}`);
 }
 
 /** Runs the procedure that the flags select. While following, a second interrupt aborts. */
