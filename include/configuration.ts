@@ -80,8 +80,7 @@ export type MemberRecord = {
 
 /**
  * The URLs that a member advertises, as they were given. A list is omitted if the member has only
- * an address and a port. The log holds URLs only together with incarnations, because releases
- * before 0.3 can decode neither.
+ * an address and a port. The log holds URLs only together with incarnations.
  */
 export type MemberUrls = {
   /** The first one has the member's address and port. */

@@ -8,7 +8,7 @@
  * identical on all members at the same log position.
  *
  * A violation of those rules is returned as a result (V2Refusal), not as an ErrorCode. ErrorCodes
- * cover failures common to all requests, such as PermissionDenied, NoSpace and ClusterTooOld, plus
+ * cover failures common to all requests, such as PermissionDenied and NoSpace, plus
  * KeyTooLong for a path that exceeds its limits.
  *
  * Paths are normalized: `/` is the root, and `/a/b` is a name in the directory `/a`. A name is any

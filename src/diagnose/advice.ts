@@ -378,8 +378,6 @@ function keepOptions(facts: Case, seating: Seating): Option[] {
     return [rebuildOption(facts, seating, ahead), ...(canIgnoreRollback(seating) ? [resume] : [])];
   }
   const copies = history.sources.filter(canForce);
-  const unranked = copies.filter(({ lastTerm }) => lastTerm === undefined);
-  if (unranked.length > 0 && copies.length > 1) return [stopAndInspect(facts, seating)];
   // Among equal copies, prefer one that is sound, in place, complete and a voter.
   const cost = (each: Source): number =>
     8 * +(each.running?.alarms.includes('CORRUPT') ?? false) +
@@ -433,13 +431,6 @@ function describeResize({ seats }: Seating, voterCount: number): string {
   const size = `, with ${voterCount} ${voterCount === 1 ? 'voter' : 'voters'}`;
   if (before === 0) return `${size}; no source shows how many the cluster had`;
   return voterCount === before ? '' : `${size} instead of ${before}`;
-}
-
-/** Members before 0.4 do not report the term of their last entry, which orders the logs. */
-function stopAndInspect(facts: Facts, { seats }: Seating): Option {
-  const running = seats.filter(({ source }) => source?.isInUse);
-  const steps = running.map((seat) => inspectStep(facts, seat, 'Inspect'));
-  return inspect("Compare the members' directories, because they run an older release", steps);
 }
 
 /**

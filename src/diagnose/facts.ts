@@ -234,15 +234,7 @@ export function withoutDuplicates({ sources, unreadable }: Findings): Findings {
   for (const source of [...members, ...sources.filter(({ kind }) => kind !== 'member')]) {
     const slot = kept.findIndex((each) => isSameMember(each, source) || isSamePlace(each, source));
     if (slot < 0) kept.push(source);
-    else kept[slot] = complete(kept[slot]!, source);
+    else kept[slot] = { ...kept[slot]!, home: source.home ?? kept[slot]!.home };
   }
   return { sources: kept, unreadable };
-}
-
-/** A member of an older release reports less than its directory shows. */
-function complete(first: Source, second: Source): Source {
-  const { kind, location, running } = first;
-  if (first.lastTerm === undefined && second.kind === 'directory')
-    return { ...second, kind, location, running };
-  return { ...first, home: second.home ?? first.home };
 }

@@ -22,7 +22,7 @@ export type History = {
   /** A letter by which the report refers to it. */
   readonly name: string;
   readonly clusterId: string;
-  /** Its number; empty before its first election, and if its release does not report one. */
+  /** Its number; empty before its first election, and in data of 0.2 or earlier. */
   readonly id: string;
   readonly bornId: string;
   readonly ancestors: Source['ancestors'];
@@ -109,7 +109,7 @@ function hasNeverKnown({ configuration }: Source, { nodeId }: Source): boolean {
   return nodeId !== undefined && nodeId >= (configuration?.roster?.nextId ?? Infinity);
 }
 
-/** Compares two sources with one identity, which older releases do not name. */
+/** Compares two sources with one identity, even if one of them does not name it. */
 function compareInGroup(a: Source, b: Source, mayBeForked = false): Descent {
   const placed = (source: Source) => ({
     ...source,
@@ -162,9 +162,6 @@ function contradicts(a: Source, b: Source): boolean {
   if (hasOtherLog(a)) return true;
   if (isContradicted(a)) return !isContradicted(b);
   if (leadsAfterRemoval(a, b)) return true;
-  // Running members of older releases name no history, but those of two follow different leaders.
-  const areUnnamed = a.history === '' && b.history === '' && isServing(a) && isServing(b);
-  if (areUnnamed && a.running?.leader !== b.running?.leader) return true;
   // Nothing is committed without a sole voter, so no other member can be ahead of it.
   const { voters = [], outgoing = [] } = a.configuration ?? {};
   if (voters.join() !== String(a.nodeId) || outgoing.length > 0 || a.walFault !== '') return false;

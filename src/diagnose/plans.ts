@@ -78,7 +78,7 @@ export function resumeSteps(caller: Caller, seating: Seating): Step[] {
   const reset = seen.filter(needsReset);
   const kept = seen.filter((seat) => !needsReset(seat));
   const marked = kept.filter(({ source }) => source!.conflict !== undefined);
-  // A member of 0.4 passes a conflict on, so all are stopped at one time, unless they still serve.
+  // Unless the cluster still serves, all members restart together, in the order below.
   const cleared = marked.length === 0 || history.sources.some(isServing) ? marked : kept;
   // The members with the latest data run before any others could elect a leader or found a cluster.
   const rank = ({ source, isOwn }: Seat): number =>

@@ -1,6 +1,6 @@
 /**
  * A restored cluster has another id than its member list implies. An empty file in its timeline
- * names the implied id, by which a wiped member recognizes the backups. Older releases ignore it.
+ * names the implied id, by which a wiped member recognizes the backups.
  *
  *   TIMELINE/born/v1-ID
  */

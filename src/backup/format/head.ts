@@ -8,10 +8,10 @@ import { parseJsonObject } from '../../base/objects.ts';
 import { bodyOf, readAll, type Target } from '../target/target.ts';
 import { newerFormat } from './changes.ts';
 
-/** Release 0.3 stops all its backups if any head in the target has a higher version. */
+/** A member stops all its backups if any head in the target has a higher version. */
 const VERSION = 1;
 
-/** The version of the fields that 0.3 keeps, but neither reads nor updates. */
+/** The version of the fields of Extension. */
 const EXTENSION_VERSION = 1;
 
 const HEAD_BYTES_MAX = 4 * 1024 * 1024;

@@ -1,6 +1,6 @@
 /**
  * A link is an empty file whose name chains a backup file to its predecessor, and records its
- * writer and its key. Links have their own folder, so release 0.3 still reads the timeline.
+ * writer and its key.
  *
  *   TIMELINE/links/NAME.v1-TERM-KEY-ORIGIN-BEFORE-AFTER
  */

@@ -2,8 +2,7 @@
  * Decides whether a member is fit to lead, and acts on it. Only it calls `setCampaignDisabled`.
  *
  * A member is unfit if it is corrupt, or if its disk is stalled, full or low on space. It reports
- * that to all peers for as long as it lasts. A member that reports nothing counts as fit, which
- * includes members of releases that lack the report.
+ * that to all peers for as long as it lasts. A member that reports nothing counts as fit.
  *
  * - An unfit leader transfers leadership to a fitter voter, if the voters that can write form a
  *   majority. Otherwise it keeps leading, because it can still serve reads.

@@ -106,12 +106,6 @@ t.test('a backup of the history that has superseded a member comes first', async
   t.strictSame(actionsOf(advice), ['inspect', 'restore', 'start']);
 });
 
-t.test('members of 0.3 that follow different leaders are two histories', async (t) => {
-  const old = { history: '', lastTerm: undefined };
-  const sources = [member(0, 9, 0, old), member(1, 9, 0, old), member(2, 12, 2, old)];
-  t.equal(advise(...sources).verdict, 'conflict');
-});
-
 t.test(
   'removed members that were rolled back do not lead the cluster that removed them',
   async (t) => {
