@@ -19,6 +19,9 @@ const folder = join(root, 'src', 'etcd', 'schema');
 /** Describes etcd's files on disk, so server reflection does not list it. */
 const STORAGE_PROTO = 'storage.proto';
 
+/** Has the messages of v1 in another package, so it needs a descriptor but no types. */
+const ALIAS_PROTO = 'reflection-v1alpha.proto';
+
 main();
 
 function main(): void {
@@ -36,7 +39,9 @@ function generateAll(): Map<string, string> {
   const read = (name: string): string => readFileSync(join(root, 'proto', name), 'utf8');
   const files = parseProtos(new Map(names.sort().map((name) => [name, read(name)])));
   const generated = new Map<string, string>();
-  for (const file of files) generated.set(pathOf(file.name), writeSchema(file, files));
+  for (const file of files) {
+    if (file.name !== ALIAS_PROTO) generated.set(pathOf(file.name), writeSchema(file, files));
+  }
   const api = files.filter(({ name }) => name !== STORAGE_PROTO);
   const descriptors = api.map((file) => describeFile(file, api));
   generated.set(join(folder, 'descriptors.ts'), writeDescriptors(descriptors));

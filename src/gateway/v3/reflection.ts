@@ -2,16 +2,23 @@
 
 import { GrpcCode } from '../../../include/gateway.ts';
 import { decode } from '../../etcd/protobuf/decode.ts';
-import { field, Kind, MessageType, type Method } from '../../etcd/protobuf/schema.ts';
+import { field, Kind, MessageType } from '../../etcd/protobuf/schema.ts';
 import { FILE_DESCRIPTORS } from '../../etcd/schema/descriptors.ts';
 import {
   type ServerReflectionRequest,
   ServerReflectionResponse,
-  ServerReflectionService as ServiceV1,
+  ServerReflectionService,
 } from '../../etcd/schema/reflection-v1.ts';
-import { ServerReflectionService as ServiceV1Alpha } from '../../etcd/schema/reflection-v1alpha.ts';
 import { OK } from '../calls/call.ts';
 import type { Methods } from '../calls/methods.ts';
+
+const V1 = ServerReflectionService.ServerReflectionInfo;
+
+/** The method of each version. The versions differ only in their package names. */
+export const REFLECTION_METHODS: readonly (typeof V1)[] = [
+  V1,
+  { ...V1, service: 'grpc.reflection.v1alpha.ServerReflection' },
+];
 
 /** The fields of google.protobuf.FileDescriptorProto that list a file's contents. */
 type File = {
@@ -111,7 +118,7 @@ export function addReflection(methods: Methods): void {
     const error_message = 'protobuf extensions are not supported';
     return { error_response: { error_code: GrpcCode.Unimplemented, error_message } };
   };
-  const add = (method: Method<ServerReflectionRequest, ServerReflectionResponse>): void => {
+  for (const method of REFLECTION_METHODS) {
     methods.stream(method, (call) => ({
       onMessage: (request) => {
         const echo = { valid_host: request.host, original_request: request };
@@ -119,14 +126,7 @@ export function addReflection(methods: Methods): void {
       },
       onHalfClose: () => call.end(OK),
     }));
-  };
-  add(ServiceV1.ServerReflectionInfo);
-  // The versions differ only in their package names.
-  add({
-    ...ServiceV1Alpha.ServerReflectionInfo,
-    request: ServiceV1.ServerReflectionInfo.request,
-    response: ServiceV1.ServerReflectionInfo.response,
-  });
+  }
 }
 
 /** Returns a file's descriptor, followed by those of its transitive imports. */

@@ -10,7 +10,7 @@ import { HealthService } from '../../../src/etcd/schema/health.ts';
 import { KVService, type RangeResponse } from '../../../src/etcd/schema/kv.ts';
 import { MaintenanceService } from '../../../src/etcd/schema/maintenance.ts';
 import { ServerReflectionService as V1 } from '../../../src/etcd/schema/reflection-v1.ts';
-import { ServerReflectionService as V1Alpha } from '../../../src/etcd/schema/reflection-v1alpha.ts';
+import { REFLECTION_METHODS } from '../../../src/gateway/v3/reflection.ts';
 import { envelope, GrpcClient, type Told } from '../../support/conformance/grpc-client.ts';
 import { startInProcess } from '../../support/gateway/in-process.ts';
 
@@ -73,10 +73,10 @@ t.test('reflection lists every service and the files that define them', async (t
   const { port } = await startInProcess(t);
   const grpc = new GrpcClient(`127.0.0.1:${port}`);
   t.teardown(() => grpc.close());
-  for (const { ServerReflectionInfo: method } of [V1, V1Alpha]) {
+  for (const method of REFLECTION_METHODS) {
     const told = await tell(
       grpc,
-      method as typeof V1.ServerReflectionInfo,
+      method,
       { list_services: '' },
       { file_containing_symbol: 'etcdserverpb.KV' },
       { file_containing_symbol: 'mvccpb.KeyValue' },

@@ -4,8 +4,8 @@ import { GrpcCode } from '../../../../../include/gateway.ts';
 import { ClusterService as Cluster } from '../../../../../src/etcd/schema/cluster.ts';
 import { HealthService as Health } from '../../../../../src/etcd/schema/health.ts';
 import { MaintenanceService as Maintenance } from '../../../../../src/etcd/schema/maintenance.ts';
-import * as v1 from '../../../../../src/etcd/schema/reflection-v1.ts';
-import * as v1alpha from '../../../../../src/etcd/schema/reflection-v1alpha.ts';
+import type * as v1 from '../../../../../src/etcd/schema/reflection-v1.ts';
+import { REFLECTION_METHODS } from '../../../../../src/gateway/v3/reflection.ts';
 import { freePorts } from '../../../free-ports.ts';
 import { type FieldCase, fieldCase, outcomeOf, type Scene } from './scene.ts';
 
@@ -151,6 +151,5 @@ export const OPERATOR_CASES: readonly FieldCase[] = [
   fieldCase(Health.Watch, 'service', { status: SERVICE_UNKNOWN }, (s) =>
     s.test({ service: 'other' }),
   ),
-  ...reflectionCases(v1.ServerReflectionService.ServerReflectionInfo),
-  ...reflectionCases(v1alpha.ServerReflectionService.ServerReflectionInfo),
+  ...REFLECTION_METHODS.flatMap(reflectionCases),
 ];
