@@ -2,6 +2,7 @@
 
 import type { ReadMode } from '../../include/node.ts';
 import type { Random } from '../base/random.ts';
+import type { Fault } from './faults/fault-kinds.ts';
 import type { Load } from './workloads/sim-client.ts';
 import type { NetworkProfile } from './world/network.ts';
 
@@ -39,8 +40,8 @@ export type Scenario = {
   /** Parameters that replace the generated ones. */
   readonly plan: Partial<Omit<Plan, 'load'>>;
   readonly load?: Partial<Load>;
-  /** The names of the faults to enable; by default a random subset. */
-  readonly faults?: readonly string[];
+  /** The faults to enable: common ones by name, and its own. Default: a random subset. */
+  readonly faults?: readonly (string | Fault)[];
   /** Enables authentication during the run, whatever the seed. */
   readonly enablesAuth?: boolean;
   /** Omits the auth and v2 workloads and the recovery phase. The run lasts until abandoned. */

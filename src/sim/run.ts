@@ -4,7 +4,6 @@
  * byte.
  */
 
-import { messageOf } from '../base/errors.ts';
 import { createRandom, type Random } from '../base/random.ts';
 import { checkHistory } from './checks/check-history.ts';
 import { GroundTruth } from './checks/ground-truth.ts';
@@ -26,7 +25,7 @@ import { EventKind } from './world/host.ts';
 import { HostClock } from './world/host-clock.ts';
 import { SimNetwork } from './world/network.ts';
 import { LINES_MAX } from './world/trace.ts';
-import { must, Violation } from './world/violation.ts';
+import { must } from './world/violation.ts';
 import { World } from './world/world.ts';
 
 /** The statistics of a successful run. */
@@ -47,31 +46,6 @@ export type Outcome = {
   /** The number of keys whose linearizability check ran out of steps. */
   readonly undecided: number;
 };
-
-/** The failure of a run, with the trace that led to it. */
-export class SimFailure extends Error {
-  override readonly name = 'SimFailure';
-  readonly seed: number;
-  /** The number of events executed up to the failure. */
-  readonly eventCount: number;
-  /** The violated property. The text is the same for all runs that violate it. */
-  readonly property: string;
-  readonly #trace: string;
-
-  constructor(seed: number, { trace, eventCount }: World, cause: unknown) {
-    super(`seed ${seed}: ${messageOf(cause)}`, { cause });
-    this.seed = seed;
-    this.eventCount = eventCount;
-    this.property = cause instanceof Violation ? cause.property : 'nothing breaks';
-    this.#trace = trace.format();
-  }
-
-  /** The full report: trace, stack and message. */
-  get report(): string {
-    const where = this.cause instanceof Error ? this.cause.stack : '';
-    return `${this.#trace}\n${where}\n${this.message}`;
-  }
-}
 
 /** The duration of the fault phase, in simulated milliseconds. */
 const FAULT_PHASE_MS = 20_000;
@@ -106,22 +80,6 @@ export type RunOptions = {
   /** Trace lines per host to show on failure. */
   readonly linesMax?: number;
 };
-
-/**
- * Runs a seed.
- *
- * @throws SimFailure
- */
-export async function runSeed(seed: number, options: RunOptions = {}): Promise<Outcome> {
-  const run = new Run(seed, options);
-  try {
-    return await run.run();
-  } catch (cause) {
-    throw new SimFailure(seed, run.world, cause);
-  } finally {
-    run.cleanUp();
-  }
-}
 
 /** A run that the caller drives: call `start`, then `world.run`. */
 export class Run {

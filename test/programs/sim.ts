@@ -15,8 +15,7 @@
 import { isMainThread, parentPort } from 'node:worker_threads';
 import { createSystemClock } from '../../src/base/clock.ts';
 import { READS_BY_LEASE } from '../../src/sim/plan.ts';
-import { type Outcome, runSeed, SimFailure } from '../../src/sim/run.ts';
-import { sumOf } from '../../src/sim/world/counters.ts';
+import type { Outcome } from '../../src/sim/run.ts';
 import { LINES_MAX } from '../../src/sim/world/trace.ts';
 import { runCopy } from '../support/sim/copy/run.ts';
 import {
@@ -27,6 +26,7 @@ import {
 } from '../support/sim/mutation-search.ts';
 import { runQuotas } from '../support/sim/quotas/run.ts';
 import { type RecoveryOutcome, runRecovery } from '../support/sim/recovery/run.ts';
+import { runSeed, SimFailure, sumOf } from '../support/sim/run-seed.ts';
 import { runJobs } from '../support/sim/worker-pool.ts';
 import { runZones } from '../support/sim/zones/run.ts';
 

@@ -1,8 +1,7 @@
-/** Bit rot at the tail of the WAL, and a mutation that mistakes it for a torn write. */
+/** Bit rot at the tail of the WAL. */
 
 import { WAL_SECTOR_BYTES } from '../../../include/node.ts';
 import type { Random } from '../../base/random.ts';
-import type { Disk } from '../../node/disk/disk.ts';
 import { readGroups, type SegmentExtent } from '../../node/wal/read-segment.ts';
 import type { FaultDisk } from './fault-disk.ts';
 
@@ -36,21 +35,8 @@ export function flipLastGroup(disk: FaultDisk, random: Random): number | undefin
   }
 }
 
-/** Wraps a disk so that any corruption after the last valid group looks like a torn write. */
-export function treatCorruptionAsTorn(disk: Disk): Disk {
-  return {
-    ...disk,
-    readNow: (file, target, offset) => {
-      const readBytes = disk.readNow(file, target, offset);
-      if (offset > 0) return readBytes; // The groups cannot be found without the segment header.
-      const { end } = extentOf(target.subarray(0, readBytes));
-      target.fill(0, end, end + WAL_SECTOR_BYTES);
-      return readBytes;
-    },
-  };
-}
-
-function extentOf(segment: Buffer): SegmentExtent {
+/** Returns where the valid groups of a segment end. */
+export function extentOf(segment: Buffer): SegmentExtent {
   const head = {
     clusterId: 0n,
     nodeId: 0,

@@ -4,12 +4,11 @@
  */
 
 import type { Random } from '../../base/random.ts';
+import type { Scenario } from '../plan.ts';
 import { EventKind } from '../world/host.ts';
 import { DIRECTORY_FAULTS } from './directory-faults.ts';
 import { clearDiskFaults, FAULTS, type Fault } from './fault-kinds.ts';
 import type { FaultTargets } from './fault-targets.ts';
-import { LEADER_PARTITIONED } from './read-leases.ts';
-import { TRIAL_FAULTS } from './trials.ts';
 
 /** The faults from which a run selects its subset. */
 export const ALL_FAULTS: readonly Fault[] = [...FAULTS, ...DIRECTORY_FAULTS];
@@ -24,17 +23,18 @@ export class FaultInjector {
 
   /**
    * @param pauseMs mean milliseconds between two faults
-   * @param only the names of the faults to enable; by default a random subset
+   * @param only the faults to enable; by default a random subset
    */
-  constructor(targets: FaultTargets, random: Random, pauseMs: number, only?: readonly string[]) {
+  constructor(targets: FaultTargets, random: Random, pauseMs: number, only?: Scenario['faults']) {
     this.#victims = targets;
     this.#random = random;
     this.#kinds =
       only === undefined
         ? ALL_FAULTS.filter(() => random.below(3) > 0)
-        : [...ALL_FAULTS, LEADER_PARTITIONED, ...TRIAL_FAULTS].filter(({ name }) =>
-            only.includes(name),
-          );
+        : [
+            ...ALL_FAULTS.filter(({ name }) => only.includes(name)),
+            ...only.filter((each) => typeof each !== 'string'),
+          ];
     this.#pauseMs = pauseMs;
   }
 

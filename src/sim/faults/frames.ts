@@ -1,13 +1,8 @@
-/** Converts between frames and bytes with the real writer and reader. */
+/** Encodes frames into bytes with the real writer. */
 
-import { ErrorCode, FrameType, PEER_FRAME_LENGTH_MAX } from '../../../include/rpc.ts';
-import { writeRequest } from '../../rpc/codecs/request.ts';
-import { FrameReader } from '../../rpc/frames/reader.ts';
+import { ErrorCode, PEER_FRAME_LENGTH_MAX } from '../../../include/rpc.ts';
 import { SegmentPool } from '../../rpc/frames/segment-pool.ts';
 import { FrameWriter } from '../../rpc/frames/writer.ts';
-
-/** A frame with its body copied out. */
-export type Frame = { readonly type: number; readonly id: number; readonly body: Buffer };
 
 const pool = new SegmentPool();
 
@@ -31,26 +26,4 @@ export function bytesOf(write: (writer: FrameWriter) => void): Buffer {
   const writer = createWriter();
   write(writer);
   return takeBytes(writer);
-}
-
-/** Splits bytes into frames. */
-export function framesOf(bytes: Buffer, lengthMax: number = PEER_FRAME_LENGTH_MAX): Frame[] {
-  const frames: Frame[] = [];
-  const reader = new FrameReader(lengthMax, (type, _flags, id, buffer, start, end) => {
-    frames.push({ type, id, body: Buffer.from(buffer.subarray(start, end)) });
-  });
-  reader.read(bytes);
-  return frames;
-}
-
-/** Returns the frame that `write` produces. Throws unless there is exactly one. */
-export function frameOf(write: (writer: FrameWriter) => void): Frame {
-  const frames = framesOf(bytesOf(write));
-  if (frames.length !== 1) throw new Error(`${frames.length} frames instead of one`);
-  return frames[0]!;
-}
-
-/** Writes a Status request, which has no body. */
-export function writeStatus(writer: FrameWriter, id: number): void {
-  writeRequest(writer, id, { type: FrameType.Status });
 }

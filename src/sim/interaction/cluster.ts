@@ -207,19 +207,6 @@ export function restart(cluster: Cluster, member: Member, appliedIndex: number):
   member.isUp = true;
 }
 
-/** Removes the entries that the core has compacted from the disk's log. */
-export function compactDisk(member: Member): void {
-  const { disk, raft } = member;
-  const { startIndex, startTerm } = raft.log;
-  if (startIndex <= disk.snapshot.index) return;
-  disk.entries = disk.entries.filter((entry) => entry.index > startIndex);
-  disk.snapshot = {
-    index: startIndex,
-    term: startTerm,
-    configuration: configurationAt(raft, startIndex),
-  };
-}
-
 /** Formats a configuration. Empty lists other than the voters are omitted. */
 export function describeConfiguration({ voters, outgoing, learners }: Configuration): string {
   const shown = [`voters=${voters}`];

@@ -23,12 +23,3 @@ export class Counters {
     return Object.fromEntries([...this.#counts].sort(([a], [b]) => (a < b ? -1 : 1)));
   }
 }
-
-/** Adds up the counts of several runs. */
-export function sumOf(all: readonly Counts[]): Counts {
-  const sum = new Counters();
-  for (const counts of all) {
-    for (const [name, count] of Object.entries(counts)) sum.add(name, count);
-  }
-  return sum.counts;
-}

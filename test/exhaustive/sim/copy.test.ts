@@ -2,8 +2,9 @@
 
 import t from 'tap';
 import { CopyAction, type Store } from '../../../include/kvstore.ts';
-import { type Counts, sumOf } from '../../../src/sim/world/counters.ts';
+import type { Counts } from '../../../src/sim/world/counters.ts';
 import { Property, runCopy } from '../../support/sim/copy/run.ts';
+import { sumOf } from '../../support/sim/run-seed.ts';
 
 const SEEDS = 40;
 

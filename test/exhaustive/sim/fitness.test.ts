@@ -1,8 +1,8 @@
 /** Runs each trial: unfit disks, corrupt data, elections and reads, on the simulated clock. */
 
 import t from 'tap';
-import { scenarioOf, TRIALS } from '../../../src/sim/faults/trials.ts';
-import { runSeed } from '../../../src/sim/run.ts';
+import { runSeed } from '../../support/sim/run-seed.ts';
+import { scenarioOf, TRIALS } from '../../support/sim/trials/trials.ts';
 
 t.setTimeout(240_000);
 

@@ -4,10 +4,11 @@ import t from 'tap';
 import { type ByteMap, type Store, Table } from '../../../include/kvstore.ts';
 import { decodeQuotas, encodeQuotas, QUOTAS_KEY } from '../../../src/kvstore/records/quotas.ts';
 import type { MutationHooks } from '../../../src/sim/cluster/sim-node.ts';
-import type { SimFailure } from '../../../src/sim/run.ts';
-import { type Counts, sumOf } from '../../../src/sim/world/counters.ts';
+import type { Counts } from '../../../src/sim/world/counters.ts';
 import { Property } from '../../support/sim/quotas/checker.ts';
 import { runQuotas } from '../../support/sim/quotas/run.ts';
+import type { SimFailure } from '../../support/sim/run-seed.ts';
+import { sumOf } from '../../support/sim/run-seed.ts';
 
 const SEEDS = 40;
 

@@ -5,12 +5,11 @@
  */
 
 import t from 'tap';
-import { SimFailure } from '../../../src/sim/run.ts';
-import { sumOf } from '../../../src/sim/world/counters.ts';
 import { ACCIDENTS } from '../../support/sim/recovery/accidents.ts';
 import { OPENINGS } from '../../support/sim/recovery/openings.ts';
 import { UndetectableCase } from '../../support/sim/recovery/properties.ts';
 import { type RecoveryOutcome, runRecovery } from '../../support/sim/recovery/run.ts';
+import { SimFailure, sumOf } from '../../support/sim/run-seed.ts';
 
 /** The suite runs seeds 1 to this. */
 const SEEDS = 200;

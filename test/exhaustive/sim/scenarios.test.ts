@@ -1,8 +1,8 @@
 /** Runs the scenarios that provoke past etcd bugs, and checks that kvorum does not have them. */
 
 import t from 'tap';
-import { type Outcome, runSeed } from '../../../src/sim/run.ts';
-import { sumOf } from '../../../src/sim/world/counters.ts';
+import type { Outcome } from '../../../src/sim/run.ts';
+import { runSeed, sumOf } from '../../support/sim/run-seed.ts';
 import { SCENARIOS } from '../../support/sim/scenarios.ts';
 
 const SEEDS = [1, 2, 3];

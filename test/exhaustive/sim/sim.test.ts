@@ -9,8 +9,8 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import t from 'tap';
 import { ALL_FAULTS } from '../../../src/sim/faults/faults.ts';
-import { type Outcome, runSeed, SimFailure } from '../../../src/sim/run.ts';
-import { sumOf } from '../../../src/sim/world/counters.ts';
+import type { Outcome } from '../../../src/sim/run.ts';
+import { runSeed, SimFailure, sumOf } from '../../support/sim/run-seed.ts';
 import { runJobs } from '../../support/sim/worker-pool.ts';
 
 const execFile = promisify(execFileWithCallback);

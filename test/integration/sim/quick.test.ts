@@ -1,8 +1,8 @@
 /** A few simulator seeds for the quick suite. The slow suites and `make sim` run many more. */
 
 import t from 'tap';
-import { runSeed } from '../../../src/sim/run.ts';
 import { runRecovery } from '../../support/sim/recovery/run.ts';
+import { runSeed } from '../../support/sim/run-seed.ts';
 
 for (const seed of [1, 2, 3]) {
   t.test(`seed ${seed} violates no guarantee (make sim SEED=${seed})`, async (t) => {

@@ -11,7 +11,8 @@ import {
   PROTOCOL_TABLES,
   withProtocolTables,
 } from '../../../scripts/docs/protocol.ts';
-import { bytesOf, framesOf } from '../../../src/sim/faults/frames.ts';
+import { bytesOf } from '../../../src/sim/faults/frames.ts';
+import { framesOf } from '../../support/rpc/frames.ts';
 import { SAMPLES } from '../../support/rpc/samples.ts';
 
 const document = PROTOCOL_PAGES.map((path) => readFileSync(path, 'utf8')).join('\n');

@@ -8,9 +8,10 @@ import { createRandom } from '../../../src/base/random.ts';
 import { writeHello } from '../../../src/rpc/codecs/connection.ts';
 import { writeIntroduction } from '../../../src/rpc/codecs/introduction.ts';
 import { writeMessage } from '../../../src/rpc/codecs/raft.ts';
-import { bytesOf, framesOf } from '../../../src/sim/faults/frames.ts';
+import { bytesOf } from '../../../src/sim/faults/frames.ts';
 import { SimNetwork } from '../../../src/sim/world/network.ts';
 import { World } from '../../../src/sim/world/world.ts';
+import { framesOf } from '../../support/rpc/frames.ts';
 import { PLAIN_INTRODUCTION } from '../../support/rpc/introduction.ts';
 
 const PROFILE = {

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
 import type { Test } from 'tap';
 import { decodeHello } from '../../../src/rpc/codecs/connection.ts';
-import { framesOf } from '../../../src/sim/faults/frames.ts';
+import { framesOf } from '../rpc/frames.ts';
 
 /** The round-trip time between the sites. */
 export const ROUND_TRIP_MS = 40;

@@ -4,7 +4,8 @@ import { CLIENT_FRAME_LENGTH_MAX, KvorumError } from '../../../include/rpc.ts';
 import { assert } from '../../../src/base/assert.ts';
 import type { Random } from '../../../src/base/random.ts';
 import { FrameReader } from '../../../src/rpc/frames/reader.ts';
-import { bytesOf, frameOf } from '../../../src/sim/faults/frames.ts';
+import { bytesOf } from '../../../src/sim/faults/frames.ts';
+import { frameOf } from '../rpc/frames.ts';
 import { SAMPLES } from '../rpc/samples.ts';
 import { readOrRefuse, type Target } from './target.ts';
 

@@ -13,8 +13,9 @@ import {
 import { decodeError, writeHello } from '../../../src/rpc/codecs/connection.ts';
 import { FrameReader } from '../../../src/rpc/frames/reader.ts';
 import type { FrameWriter } from '../../../src/rpc/frames/writer.ts';
-import { bytesOf, type Frame } from '../../../src/sim/faults/frames.ts';
+import { bytesOf } from '../../../src/sim/faults/frames.ts';
 import { until } from '../wait.ts';
+import type { Frame } from './frames.ts';
 
 /** The HELLO of a client of any cluster. */
 export const CLIENT_HELLO: Hello = {

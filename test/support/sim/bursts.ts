@@ -15,7 +15,6 @@ import type { GroundTruth } from '../../../src/sim/checks/ground-truth.ts';
 import { SimCluster } from '../../../src/sim/cluster/cluster.ts';
 import type { MutationHooks } from '../../../src/sim/cluster/sim-node.ts';
 import { LIMITS } from '../../../src/sim/cluster/store-limits.ts';
-import { SimFailure } from '../../../src/sim/run.ts';
 import { EventKind } from '../../../src/sim/world/host.ts';
 import { HostClock } from '../../../src/sim/world/host-clock.ts';
 import { SimNetwork } from '../../../src/sim/world/network.ts';
@@ -23,6 +22,7 @@ import { must } from '../../../src/sim/world/violation.ts';
 import type { World } from '../../../src/sim/world/world.ts';
 import { pick } from './quotas/commands.ts';
 import type { RecoveryOutcome } from './recovery/run.ts';
+import { SimFailure } from './run-seed.ts';
 
 const BURSTS = 20;
 const CALM_MS_MAX = 30_000;

@@ -1,9 +1,10 @@
 /** Mutations in the handling of incarnations, each with a scenario that reveals it. */
 
-import { Role } from '../../../include/node.ts';
+import { Role, WAL_SECTOR_BYTES } from '../../../include/node.ts';
+import type { Disk } from '../../../src/node/disk/disk.ts';
 import { changeIncarnations } from '../../../src/node/raft/raft.ts';
 import type { MutationHooks } from '../../../src/sim/cluster/sim-node.ts';
-import { treatCorruptionAsTorn } from '../../../src/sim/disk/wal-corruption.ts';
+import { extentOf } from '../../../src/sim/disk/wal-corruption.ts';
 import type { Scenario } from '../../../src/sim/plan.ts';
 
 type Mutation = { readonly mutationHooks: MutationHooks; readonly scenario: Scenario };
@@ -92,3 +93,17 @@ export const DIRECTORY_MUTATIONS: ReadonlyMap<string, Mutation> = new Map<string
     },
   ],
 ]);
+
+/** Wraps a disk so that any corruption after the last valid group looks like a torn write. */
+function treatCorruptionAsTorn(disk: Disk): Disk {
+  return {
+    ...disk,
+    readNow: (file, target, offset) => {
+      const readBytes = disk.readNow(file, target, offset);
+      if (offset > 0) return readBytes; // The groups cannot be found without the segment header.
+      const { end } = extentOf(target.subarray(0, readBytes));
+      target.fill(0, end, end + WAL_SECTOR_BYTES);
+      return readBytes;
+    },
+  };
+}

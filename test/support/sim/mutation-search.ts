@@ -1,13 +1,13 @@
 /** Searches for a seed that catches a mutation (a deliberate bug). */
 
-import { LEASE_MUTATIONS } from '../../../src/sim/faults/read-leases.ts';
-import { TRIAL_MUTATIONS } from '../../../src/sim/faults/trials.ts';
-import { runSeed, SimFailure } from '../../../src/sim/run.ts';
 import { DIRECTORY_MUTATIONS } from './directory-mutations.ts';
 import { MEMBERSHIP_MUTATIONS, MEMBERSHIP_SCENARIO } from './membership-mutations.ts';
 import { MUTATION_SCENARIOS, MUTATIONS } from './mutations.ts';
+import { LEASE_MUTATIONS } from './read-leases.ts';
 import { RECOVERY_MUTATIONS } from './recovery/mutations.ts';
 import { runRecovery } from './recovery/run.ts';
+import { runSeed, SimFailure } from './run-seed.ts';
+import { TRIAL_MUTATIONS } from './trials/trials.ts';
 import { V2_MUTATIONS } from './v2-mutations.ts';
 
 /** Each mutation must be caught within this many seeds. */

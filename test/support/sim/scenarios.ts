@@ -5,9 +5,9 @@
  * them).
  */
 
-import { LEADER_PARTITIONED, READ_LEASE_SCENARIO } from '../../../src/sim/faults/read-leases.ts';
 import type { Scenario } from '../../../src/sim/plan.ts';
 import { scenarioWithFaults } from './directory-mutations.ts';
+import { LEADER_PARTITIONED, READ_LEASE_SCENARIO } from './read-leases.ts';
 
 /** A scenario, with the events that must occur in it for a pass to be meaningful. */
 export type NamedScenario = Scenario & { readonly expectedEvents: readonly string[] };

@@ -7,8 +7,8 @@ import type { Experiment, Intervention, LabSnapshot } from '../../../../include/
 import { Laboratory } from '../../../../src/sim/lab/laboratory.ts';
 import { LESSONS } from '../../../../src/sim/lab/lessons.ts';
 import { scripts } from '../../../../src/sim/lab/scripts.ts';
-import { runSeed } from '../../../../src/sim/run.ts';
 import { runExperiment } from '../../../support/sim/lab/run-experiment.ts';
+import { runSeed } from '../../../support/sim/run-seed.ts';
 
 const CLUSTER: Experiment = { kind: 'cluster', members: 3, seed: 4 };
 

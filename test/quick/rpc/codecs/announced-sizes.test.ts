@@ -3,7 +3,7 @@
 import t from 'tap';
 import { KvorumError } from '../../../../include/rpc.ts';
 import { createRandom } from '../../../../src/base/random.ts';
-import { frameOf } from '../../../../src/sim/faults/frames.ts';
+import { frameOf } from '../../../support/rpc/frames.ts';
 import { SAMPLES } from '../../../support/rpc/samples.ts';
 
 /** Memory that one case may take: its frame, a few objects, an error. */

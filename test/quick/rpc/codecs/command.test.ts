@@ -15,7 +15,6 @@ import {
   isWriteType,
 } from '../../../../src/rpc/codecs/command.ts';
 import { decodeRequest, writeRequest } from '../../../../src/rpc/codecs/request.ts';
-import { frameOf } from '../../../../src/sim/faults/frames.ts';
 import { drawAuth } from '../../../support/rpc/codecs/generate-auth.ts';
 import { drawAlarm } from '../../../support/rpc/codecs/generate-replies.ts';
 import {
@@ -26,6 +25,7 @@ import {
   drawPut,
   drawSessionHeader,
 } from '../../../support/rpc/codecs/generate-requests.ts';
+import { frameOf } from '../../../support/rpc/frames.ts';
 
 const random = createRandom(5);
 

@@ -7,9 +7,9 @@ import { createRandom } from '../../../../src/base/random.ts';
 import { decodeCommand, decodeWrite, encodeCommand } from '../../../../src/rpc/codecs/command.ts';
 import { openEnvelope, wrapInEnvelope } from '../../../../src/rpc/codecs/login.ts';
 import { decodeRequest, writeRequest } from '../../../../src/rpc/codecs/request.ts';
-import { frameOf } from '../../../../src/sim/faults/frames.ts';
 import { drawAsCommand, drawAsRequest } from '../../../support/rpc/codecs/generate-auth.ts';
 import { drawPut } from '../../../support/rpc/codecs/generate-requests.ts';
+import { frameOf } from '../../../support/rpc/frames.ts';
 
 const random = createRandom(7);
 

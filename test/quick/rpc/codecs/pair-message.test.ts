@@ -5,7 +5,7 @@ import { encode } from '../../../../src/etcd/protobuf/encode.ts';
 import { RangeResponse } from '../../../../src/etcd/schema/kv.ts';
 import { rangeResponse } from '../../../../src/gateway/v3/kv-responses.ts';
 import { putPairMessage } from '../../../../src/rpc/codecs/pair-message.ts';
-import { frameOf } from '../../../../src/sim/faults/frames.ts';
+import { frameOf } from '../../../support/rpc/frames.ts';
 
 const random = createRandom(1);
 

@@ -17,7 +17,7 @@ import {
 } from '../../../../src/rpc/codecs/connection.ts';
 import { decodeMessage, writeMessage } from '../../../../src/rpc/codecs/raft.ts';
 import { decodeSnapshotBegin } from '../../../../src/rpc/codecs/snapshot.ts';
-import { frameOf } from '../../../../src/sim/faults/frames.ts';
+import { frameOf } from '../../../support/rpc/frames.ts';
 import { drawMessage } from '../../../support/rpc/generate.ts';
 import { CLIENT_HELLO } from '../../../support/rpc/raw-client.ts';
 import { SAMPLES } from '../../../support/rpc/samples.ts';

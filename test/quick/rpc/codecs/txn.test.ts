@@ -16,8 +16,8 @@ import { createRandom } from '../../../../src/base/random.ts';
 import { decodeReply, writeReply } from '../../../../src/rpc/codecs/reply.ts';
 import { decodeRequest, writeRequest } from '../../../../src/rpc/codecs/request.ts';
 import { SEGMENT_LARGE_BYTES } from '../../../../src/rpc/frames/segment-pool.ts';
-import { frameOf } from '../../../../src/sim/faults/frames.ts';
 import { drawCompare, drawPut } from '../../../support/rpc/codecs/generate-requests.ts';
+import { frameOf } from '../../../support/rpc/frames.ts';
 import { drawHeader } from '../../../support/rpc/generate.ts';
 
 const random = createRandom(1);

@@ -12,9 +12,10 @@ import {
   writeWatchEvents,
   writeWatchNote,
 } from '../../../../src/rpc/codecs/watch.ts';
-import { createWriter, frameOf, framesOf, takeBytes } from '../../../../src/sim/faults/frames.ts';
+import { createWriter, takeBytes } from '../../../../src/sim/faults/frames.ts';
 import { drawBatch } from '../../../support/rpc/codecs/generate-replies.ts';
 import { drawWatchCreate } from '../../../support/rpc/codecs/generate-requests.ts';
+import { frameOf, framesOf } from '../../../support/rpc/frames.ts';
 
 const random = createRandom(3);
 

@@ -13,7 +13,8 @@ import { decodeStamp, writePing } from '../../../../src/rpc/codecs/connection.ts
 import { Connection } from '../../../../src/rpc/connections/connection.ts';
 import { CLIENT_LIMITS, type ConnectionLimits } from '../../../../src/rpc/connections/limits.ts';
 import { FlushQueue } from '../../../../src/rpc/frames/flush-queue.ts';
-import { bytesOf, writeStatus } from '../../../../src/sim/faults/frames.ts';
+import { bytesOf } from '../../../../src/sim/faults/frames.ts';
+import { writeStatus } from '../../../support/rpc/frames.ts';
 import { ManualClock } from '../../../support/rpc/manual-clock.ts';
 import { CLIENT_HELLO, RawClient } from '../../../support/rpc/raw-client.ts';
 import { until } from '../../../support/wait.ts';

@@ -14,7 +14,8 @@ import { isLargeReply, LargeReply } from '../../../../src/rpc/connections/large-
 import { CLIENT_LIMITS } from '../../../../src/rpc/connections/limits.ts';
 import { createMemoryPair } from '../../../../src/rpc/connections/memory-pair.ts';
 import { FlushQueue } from '../../../../src/rpc/frames/flush-queue.ts';
-import { bytesOf, framesOf, takeBytes, writeStatus } from '../../../../src/sim/faults/frames.ts';
+import { bytesOf, takeBytes } from '../../../../src/sim/faults/frames.ts';
+import { framesOf, writeStatus } from '../../../support/rpc/frames.ts';
 import { ManualClock } from '../../../support/rpc/manual-clock.ts';
 
 function open(t: Test, limits = CLIENT_LIMITS): Connection {

@@ -4,7 +4,8 @@ import { ErrorCode, FRAME_LENGTH_MIN, FrameType } from '../../../../include/rpc.
 import { createRandom } from '../../../../src/base/random.ts';
 import { PagePool } from '../../../../src/rpc/frames/page-pool.ts';
 import { FrameReader } from '../../../../src/rpc/frames/reader.ts';
-import { bytesOf, type Frame, framesOf } from '../../../../src/sim/faults/frames.ts';
+import { bytesOf } from '../../../../src/sim/faults/frames.ts';
+import { type Frame, framesOf } from '../../../support/rpc/frames.ts';
 import { SAMPLES } from '../../../support/rpc/samples.ts';
 
 const MAX = 1024 * 1024;

@@ -7,7 +7,8 @@ import {
   SegmentPool,
 } from '../../../../src/rpc/frames/segment-pool.ts';
 import { FrameWriter } from '../../../../src/rpc/frames/writer.ts';
-import { createWriter, framesOf, takeBytes } from '../../../../src/sim/faults/frames.ts';
+import { createWriter, takeBytes } from '../../../../src/sim/faults/frames.ts';
+import { framesOf } from '../../../support/rpc/frames.ts';
 
 function writeBody(writer: FrameWriter, body: Buffer): void {
   writer.begin(FrameType.SnapshotChunk, 7);

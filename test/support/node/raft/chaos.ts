@@ -24,6 +24,7 @@ import {
   changeConfiguration,
   checkRaft,
   compact,
+  configurationAt,
   electSoon,
   hasReady,
   peerLost,
@@ -39,7 +40,6 @@ import {
 import type { Cluster, Envelope, Member } from '../../../../src/sim/interaction/cluster.ts';
 import {
   addMember,
-  compactDisk,
   crash,
   createCluster,
   deliver,
@@ -376,4 +376,17 @@ function calmDown(world: World): void {
     }
   }
   throw new NoAgreement(`no agreement within ${CALM_TURNS_MAX} calm turns`);
+}
+
+/** Removes the entries that the core has compacted from the disk's log. */
+function compactDisk(member: Member): void {
+  const { disk, raft } = member;
+  const { startIndex, startTerm } = raft.log;
+  if (startIndex <= disk.snapshot.index) return;
+  disk.entries = disk.entries.filter((entry) => entry.index > startIndex);
+  disk.snapshot = {
+    index: startIndex,
+    term: startTerm,
+    configuration: configurationAt(raft, startIndex),
+  };
 }

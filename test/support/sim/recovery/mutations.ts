@@ -1,7 +1,7 @@
 /**
  * Mutations of the recovery rules (docs/internals/recovery.md) and of the advice, each with the
  * runs that reveal it.
- * Another mutation of rule 5 belongs to a trial (src/sim/faults/corruption-trials.ts).
+ * Another mutation of rule 5 belongs to a trial (../trials/corruption-trials.ts).
  */
 
 import { ConflictKind, MessageType, Role } from '../../../../include/node.ts';

@@ -6,12 +6,13 @@
 
 import { PROTOCOL_VERSION, WIRE_VERSION_MIN } from '../../../../include/rpc.ts';
 import { createRandom } from '../../../../src/base/random.ts';
-import { type RunOptions, SimFailure } from '../../../../src/sim/run.ts';
-import { type Counts, sumOf } from '../../../../src/sim/world/counters.ts';
+import type { RunOptions } from '../../../../src/sim/run.ts';
+import type { Counts } from '../../../../src/sim/world/counters.ts';
 import { EventKind } from '../../../../src/sim/world/host.ts';
 import { LINES_MAX } from '../../../../src/sim/world/trace.ts';
 import { must } from '../../../../src/sim/world/violation.ts';
 import { World } from '../../../../src/sim/world/world.ts';
+import { SimFailure, sumOf } from '../run-seed.ts';
 import {
   ACCIDENTS,
   chooseVictims,

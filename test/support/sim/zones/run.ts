@@ -1,7 +1,8 @@
 /** One run of the zone simulator: random priorities, then one episode, while a client works. */
 
-import { type Outcome, type RunOptions, SimFailure } from '../../../../src/sim/run.ts';
+import type { Outcome, RunOptions } from '../../../../src/sim/run.ts';
 import { Violation } from '../../../../src/sim/world/violation.ts';
+import { SimFailure } from '../run-seed.ts';
 import { EPISODES } from './episodes.ts';
 import { Property, Stage, WAIT_MS, zoneOf } from './stage.ts';
 

@@ -1,12 +1,12 @@
 /** Trials of the rules that confirm a linearizable read (src/node/raft/read-index.ts). */
 
-import { MessageType, Role } from '../../../include/node.ts';
-import type { SimNode } from '../cluster/sim-node.ts';
-import { READS_BY_LEASE } from '../plan.ts';
-import { EventKind } from '../world/host.ts';
-import { must } from '../world/violation.ts';
-import { later } from './fault-kinds.ts';
-import type { FaultTargets } from './fault-targets.ts';
+import { MessageType, Role } from '../../../../include/node.ts';
+import type { SimNode } from '../../../../src/sim/cluster/sim-node.ts';
+import { later } from '../../../../src/sim/faults/fault-kinds.ts';
+import type { FaultTargets } from '../../../../src/sim/faults/fault-targets.ts';
+import { READS_BY_LEASE } from '../../../../src/sim/plan.ts';
+import { EventKind } from '../../../../src/sim/world/host.ts';
+import { must } from '../../../../src/sim/world/violation.ts';
 import { cutBetween, once, readAt, type Trial, transfer } from './trial.ts';
 
 const MINORITY = 'a leader and one follower of five members serve no linearizable read';

@@ -1,11 +1,11 @@
 /** All trials (trial.ts), with their faults, scenarios and mutations. */
 
-import { FOUNDING_WAIT_MS } from '../../../include/node.ts';
-import type { MutationHooks } from '../cluster/sim-node.ts';
-import type { Scenario } from '../plan.ts';
+import { FOUNDING_WAIT_MS } from '../../../../include/node.ts';
+import type { MutationHooks } from '../../../../src/sim/cluster/sim-node.ts';
+import { type Fault, leaderOf } from '../../../../src/sim/faults/fault-kinds.ts';
+import type { Scenario } from '../../../../src/sim/plan.ts';
 import { CORRUPTION_TRIALS } from './corruption-trials.ts';
 import { ELECTION_TRIALS } from './election-trials.ts';
-import { type Fault, leaderOf } from './fault-kinds.ts';
 import { FITNESS_TRIALS } from './fitness-trials.ts';
 import { READ_TRIALS } from './read-trials.ts';
 import type { Trial } from './trial.ts';
@@ -21,23 +21,26 @@ export const TRIALS: readonly Trial[] = [
   ...READ_TRIALS,
 ];
 
-/** The faults of the trials, named after their rules. Only their own scenarios enable them. */
-export const TRIAL_FAULTS: readonly Fault[] = TRIALS.map(({ rule, inject }) => ({
-  name: rule,
-  weight: 1,
-  inject: (targets) => {
-    const { world, cluster } = targets;
-    const leader = leaderOf(targets);
-    const isDue = world.nowMs >= SETTLED_MS && world.counters.counts[rule] === undefined;
-    if (!isDue || leader === undefined) return undefined;
-    const followers = cluster.nodes.filter((node) => node !== leader);
-    inject(targets, leader, followers);
-    return leader.options.host.name;
-  },
-}));
+/** Returns the fault of a trial, named after its rule. */
+function faultOf({ rule, inject }: Trial): Fault {
+  return {
+    name: rule,
+    weight: 1,
+    inject: (targets) => {
+      const { world, cluster } = targets;
+      const leader = leaderOf(targets);
+      const isDue = world.nowMs >= SETTLED_MS && world.counters.counts[rule] === undefined;
+      if (!isDue || leader === undefined) return undefined;
+      const followers = cluster.nodes.filter((node) => node !== leader);
+      inject(targets, leader, followers);
+      return leader.options.host.name;
+    },
+  };
+}
 
 /** Returns a trial's scenario: a healthy cluster with default timeouts and one steady client. */
-export function scenarioOf({ rule, nodeCount = 3, plan }: Trial): Scenario {
+export function scenarioOf(trial: Trial): Scenario {
+  const { nodeCount = 3, plan } = trial;
   return {
     plan: {
       nodeCount,
@@ -60,7 +63,7 @@ export function scenarioOf({ rule, nodeCount = 3, plan }: Trial): Scenario {
       ...plan,
     },
     load: { workers: 1, pauseMs: 200, watchers: 1, leaseHolders: 0, adminRequestOneIn: 2 ** 30 },
-    faults: [rule],
+    faults: [faultOf(trial)],
   };
 }
 

@@ -3,18 +3,18 @@
  * exact, and it comes with a mutation that breaks the rule.
  */
 
-import { CLUSTER } from '../../../include/kvstore.ts';
-import { type ErrorCode, FrameType, type LoggedCommand } from '../../../include/rpc.ts';
-import { rangeRequest } from '../../client/requests/key-requests.ts';
-import { handleRead } from '../../node/admit/handlers.ts';
-import type { Member } from '../../node/member/member.ts';
-import { setCampaignDisabled, transferLeader } from '../../node/raft/raft.ts';
-import { NO_FLOW_CONTROL } from '../../node/respond/responder.ts';
-import type { MutationHooks, SimNode } from '../cluster/sim-node.ts';
-import type { Scenario } from '../plan.ts';
-import { EventKind } from '../world/host.ts';
-import { later } from './fault-kinds.ts';
-import type { FaultTargets } from './fault-targets.ts';
+import { CLUSTER } from '../../../../include/kvstore.ts';
+import { type ErrorCode, FrameType, type LoggedCommand } from '../../../../include/rpc.ts';
+import { rangeRequest } from '../../../../src/client/requests/key-requests.ts';
+import { handleRead } from '../../../../src/node/admit/handlers.ts';
+import type { Member } from '../../../../src/node/member/member.ts';
+import { setCampaignDisabled, transferLeader } from '../../../../src/node/raft/raft.ts';
+import { NO_FLOW_CONTROL } from '../../../../src/node/respond/responder.ts';
+import type { MutationHooks, SimNode } from '../../../../src/sim/cluster/sim-node.ts';
+import { later } from '../../../../src/sim/faults/fault-kinds.ts';
+import type { FaultTargets } from '../../../../src/sim/faults/fault-targets.ts';
+import type { Scenario } from '../../../../src/sim/plan.ts';
+import { EventKind } from '../../../../src/sim/world/host.ts';
 
 /** A rule, the fault that tests it, and a mutation that breaks it. */
 export type Trial = {

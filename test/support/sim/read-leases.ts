@@ -3,11 +3,11 @@
  * elect a new leader as early as they may, while clients can still reach the old one.
  */
 
-import type { Member } from '../../node/member/member.ts';
-import type { MutationHooks } from '../cluster/sim-node.ts';
-import { READS_BY_LEASE, type Scenario } from '../plan.ts';
-import type { Fault } from './fault-kinds.ts';
-import { later, leaderOf } from './fault-kinds.ts';
+import type { Member } from '../../../src/node/member/member.ts';
+import type { MutationHooks } from '../../../src/sim/cluster/sim-node.ts';
+import type { Fault } from '../../../src/sim/faults/fault-kinds.ts';
+import { later, leaderOf } from '../../../src/sim/faults/fault-kinds.ts';
+import { READS_BY_LEASE, type Scenario } from '../../../src/sim/plan.ts';
 
 /** Partitions the leader from its peers. Only scenarios enable this fault. */
 export const LEADER_PARTITIONED: Fault = {
@@ -70,7 +70,7 @@ export const READ_LEASE_SCENARIO: Scenario = {
     faultPauseMs: 1_000,
   },
   load: { keyCount: 2, workers: 1, pauseMs: 20 },
-  faults: [LEADER_PARTITIONED.name, 'kill', 'clock drift', 'clock leap'],
+  faults: [LEADER_PARTITIONED, 'kill', 'clock drift', 'clock leap'],
 };
 
 /** The same scenario with clocks that jump, and drift further than read leases tolerate. */

@@ -1,18 +1,18 @@
 /** Trials of members that are corrupt, or whose committed entries a leader contradicts. */
 
-import { AlarmAction, AlarmKind } from '../../../include/kvstore.ts';
-import { EntryType, MessageType, Role } from '../../../include/node.ts';
-import { ErrorCode, FrameType } from '../../../include/rpc.ts';
-import { emptyMessage } from '../../base/raft-message.ts';
-import { lastTermOf } from '../../node/raft/log.ts';
-import { lastIndex, setCampaignDisabled } from '../../node/raft/raft.ts';
-import type { SimNode } from '../cluster/sim-node.ts';
-import { EMPTY_IMAGE } from '../disk/sim-directory.ts';
-import { EventKind } from '../world/host.ts';
-import { must } from '../world/violation.ts';
-import { hasFlushedIncarnations } from './directory-faults.ts';
-import { isolate, later, leaderOf } from './fault-kinds.ts';
-import type { FaultTargets } from './fault-targets.ts';
+import { AlarmAction, AlarmKind } from '../../../../include/kvstore.ts';
+import { EntryType, MessageType, Role } from '../../../../include/node.ts';
+import { ErrorCode, FrameType } from '../../../../include/rpc.ts';
+import { emptyMessage } from '../../../../src/base/raft-message.ts';
+import { lastTermOf } from '../../../../src/node/raft/log.ts';
+import { lastIndex, setCampaignDisabled } from '../../../../src/node/raft/raft.ts';
+import type { SimNode } from '../../../../src/sim/cluster/sim-node.ts';
+import { EMPTY_IMAGE } from '../../../../src/sim/disk/sim-directory.ts';
+import { hasFlushedIncarnations } from '../../../../src/sim/faults/directory-faults.ts';
+import { isolate, later, leaderOf } from '../../../../src/sim/faults/fault-kinds.ts';
+import type { FaultTargets } from '../../../../src/sim/faults/fault-targets.ts';
+import { EventKind } from '../../../../src/sim/world/host.ts';
+import { must } from '../../../../src/sim/world/violation.ts';
 import {
   abstainWhile,
   cutBetween,

@@ -1,8 +1,8 @@
 /** Trials of the election rules that kvorum adds to Raft (docs/internals/raft.md). */
 
-import { startElection } from '../../node/raft/election.ts';
-import { must } from '../world/violation.ts';
-import { later } from './fault-kinds.ts';
+import { startElection } from '../../../../src/node/raft/election.ts';
+import { later } from '../../../../src/sim/faults/fault-kinds.ts';
+import { must } from '../../../../src/sim/world/violation.ts';
 import { cutBetween, healWithoutDelivery, memberOf, once, type Trial } from './trial.ts';
 
 const KEEPS_LEADER = 'a follower whose connection breaks does not depose a healthy leader';

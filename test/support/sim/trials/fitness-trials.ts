@@ -1,14 +1,14 @@
 /** One trial per rule of src/node/maintenance/fitness.ts that concerns a member's disk. */
 
-import { AlarmKind, type ReportedAlarm, STALLED } from '../../../include/kvstore.ts';
-import { Role } from '../../../include/node.ts';
-import { ErrorCode, FrameType } from '../../../include/rpc.ts';
-import { transferLeader } from '../../node/raft/raft.ts';
-import type { MutationHooks, SimNode } from '../cluster/sim-node.ts';
-import { must } from '../world/violation.ts';
-import { type DiskFaultFlag, injectDiskFault } from './disk-faults.ts';
-import { later, leaderOf } from './fault-kinds.ts';
-import type { FaultTargets } from './fault-targets.ts';
+import { AlarmKind, type ReportedAlarm, STALLED } from '../../../../include/kvstore.ts';
+import { Role } from '../../../../include/node.ts';
+import { ErrorCode, FrameType } from '../../../../include/rpc.ts';
+import { transferLeader } from '../../../../src/node/raft/raft.ts';
+import type { MutationHooks, SimNode } from '../../../../src/sim/cluster/sim-node.ts';
+import { type DiskFaultFlag, injectDiskFault } from '../../../../src/sim/faults/disk-faults.ts';
+import { later, leaderOf } from '../../../../src/sim/faults/fault-kinds.ts';
+import type { FaultTargets } from '../../../../src/sim/faults/fault-targets.ts';
+import { must } from '../../../../src/sim/world/violation.ts';
 import {
   abstainWhile,
   cutBetween,
