@@ -30,7 +30,7 @@ export type StatusRow = {
   readonly error: string;
 };
 
-/** A node's status and history. A new node has none yet, and release 0.2 reports none. */
+/** A node's status and history. A new node has none yet. */
 type NodeLog = StatusReply & { readonly history: number | undefined };
 
 /**

@@ -137,7 +137,7 @@ async function revisionAt(client: OperatorClient, atMs: number): Promise<number>
     "a leader's clock was set back, and it could be any revision from " +
     `${revisionMin} to ${revisionMax}; choose one with --rev`;
   if (oldestMs === NO_TIME) {
-    reason = 'times are recorded from the first write after all members run 0.4; use --rev';
+    reason = 'no write has recorded a time yet; use --rev';
   } else if (atMs < oldestMs) {
     reason =
       `the history before ${new Date(oldestMs).toISOString()} is compacted or has no times; ` +

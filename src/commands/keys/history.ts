@@ -2,9 +2,7 @@
 
 import type { HistoryEntry, OperatorClient } from '../../../include/client.ts';
 import { NO_TIME, TIMES_REVISIONS_MAX } from '../../../include/kvstore.ts';
-import { ErrorCode } from '../../../include/rpc.ts';
 import { textToBytes } from '../../base/byte-text.ts';
-import { ignoreCode } from '../../base/errors.ts';
 import { onlyArgument } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { openInvocation } from '../line/context.ts';
@@ -70,8 +68,6 @@ async function* withTimes(
 
 async function addTimes(client: OperatorClient, batch: HistoryEntry[]): Promise<TimedEntry[]> {
   const revisions = batch.map(({ revision }) => revision);
-  const reply = await client
-    .times({ revisions, atMs: NO_TIME })
-    .catch(ignoreCode(ErrorCode.ClusterTooOld));
-  return batch.map((entry, slot) => ({ ...entry, timeMs: reply?.timesMs[slot] ?? NO_TIME }));
+  const { timesMs } = await client.times({ revisions, atMs: NO_TIME });
+  return batch.map((entry, slot) => ({ ...entry, timeMs: timesMs[slot] ?? NO_TIME }));
 }

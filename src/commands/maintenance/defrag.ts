@@ -3,9 +3,8 @@
  * directory, to the file system. Prints etcdctl's output on stdout and the sizes on stderr.
  */
 
-import { type DefragmentResult, ErrorCode, KvorumError } from '../../../include/rpc.ts';
+import { type DefragmentResult, KvorumError } from '../../../include/rpc.ts';
 import { formatByteSize } from '../../base/byte-size.ts';
-import { hasCode } from '../../base/errors.ts';
 import { rejectPositionals } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { type Invocation, openInvocation } from '../line/context.ts';
@@ -65,15 +64,8 @@ async function defragmentEndpoint(
   endpoint: string,
 ): Promise<string> {
   const { defragment } = invocation.client;
-  try {
-    return describeResult(
-      await awaitTask(invocation, terminal, 'defragmentation', endpoint, defragment),
-    );
-  } catch (failure) {
-    // Scheduled jobs must keep succeeding during a rolling upgrade.
-    if (!hasCode(failure, ErrorCode.ClusterTooOld)) throw failure;
-    return 'left unchanged: releases before 0.3 reuse free space, but cannot return it';
-  }
+  const result = await awaitTask(invocation, terminal, 'defragmentation', endpoint, defragment);
+  return describeResult(result);
 }
 
 function describeResult({ beforeBytes, afterBytes }: DefragmentResult): string {

@@ -1,13 +1,11 @@
 /** Finds the timeline of a running cluster, among those of its copies and of other clusters. */
 
 import type { OperatorClient } from '../../../../include/client.ts';
-import { ErrorCode } from '../../../../include/rpc.ts';
 import { readHeads } from '../../../backup/catalog.ts';
 import { timelinesOf } from '../../../backup/lineage.ts';
 import { timelineNeeded } from '../../../backup/restore/choose-timeline.ts';
 import type { Target } from '../../../backup/target/target.ts';
 import { createSystemClock } from '../../../base/clock.ts';
-import { ignoreCode } from '../../../base/errors.ts';
 import { backupViewOf } from '../../../client/operations/backup-view.ts';
 import { ClusterMonitor } from '../../../client/operations/cluster-monitor.ts';
 
@@ -26,14 +24,8 @@ export async function findOwnTimeline(
   const heads = await readHeads(target);
   if (heads.some(({ id }) => id === view?.timeline)) return view?.timeline;
   const { clusterId } = await client.status();
-  const history = await readHistory(client);
-  const candidates = history === undefined ? heads : timelinesOf(history, heads);
+  const candidates = timelinesOf((await client.standing()).history, heads);
   const own = candidates.filter(({ head }) => head.clusterId === clusterId.toString(16));
   if (own.length <= 1) return own[0]?.id;
   throw timelineNeeded(`several timelines in ${target.url} may be this cluster's`, own);
-}
-
-/** Returns undefined for a member of release 0.3, which does not report its history. */
-async function readHistory(client: OperatorClient): Promise<number | undefined> {
-  return (await client.standing().catch(ignoreCode(ErrorCode.ClusterTooOld)))?.history;
 }
