@@ -78,8 +78,8 @@ type Row<Type extends RequestType> = LoadColumns<Requests[Type]> & {
    * - never: the caller gets the error.
    */
   readonly retry: 'idempotent' | 'never' | IfWrite<Type, 'session', 'read'>;
-  /** Whether a follower redirects or forwards it: always, never, or if it cannot serve it. */
-  readonly servedBy: 'leader' | IfWrite<Type, never, 'any' | 'any-or-leader'>;
+  /** Whether a follower serves it, or forwards or redirects it to the leader. */
+  readonly servedBy: 'leader' | IfWrite<Type, never, 'any'>;
   /**
    * Its path through the member, or the state that its handler needs (node/admit/checks.ts).
    *
@@ -365,7 +365,7 @@ export const REQUESTS = {
     request: member.MEMBER_LIST,
     reply: withHeader(member.MEMBER_LIST_REPLY),
     retry: 'read',
-    servedBy: 'any-or-leader',
+    servedBy: 'any',
     admission: 'read',
     permission: 'user',
     audit: { name: 'member-list', isChange: false },
