@@ -6,6 +6,7 @@ import t, { type Test } from 'tap';
 import { NO_NODE } from '../../include/node.ts';
 import { type NodeOptions, startNode } from '../../src/node/node.ts';
 import { parseNodesConf } from '../../src/node/peers/nodes-conf.ts';
+import { actionsOf, Operator } from '../support/cluster/operator.ts';
 import { createCluster, type ProcessCluster } from '../support/cluster/processes.ts';
 import { nodeOptionsOf } from '../support/node/growing-cluster.ts';
 import { needsHistory, type Unpacked, unpackRelease } from '../support/upgrade/releases.ts';
@@ -62,4 +63,20 @@ t.test('a forced member follows no leader while it waits', needsHistory(), async
   for (const id of [0, 1]) await cluster.client([id], REQUEST_MS).get('k');
   t.equal(forced.member.raft.leader, NO_NODE);
   t.strictSame(forced.member.raft.configuration.voters, [2]);
+});
+
+t.test('a wipe before the last member has returned loses no write', needsHistory(), async (t) => {
+  const operator = new Operator(t, await stoppedCluster(t));
+  await operator.start(0, 1);
+  await operator.put('precious', [0, 1]);
+  await operator.kill(0);
+  await operator.wipe(1);
+  // These two are a majority, and neither has the write or any record of a directory.
+  await operator.start(1, 2);
+  await operator.untilStanding(1, ({ isRejoining }) => isRejoining);
+
+  const report = await operator.diagnose(operator.directory(0), ...operator.everyEndpoint);
+  t.strictSame(actionsOf(report), ['start']);
+  await operator.follow(report.options[0]);
+  await operator.checkServes('precious');
 });
