@@ -47,6 +47,8 @@ export type BackupView = {
 /** The state of one member. */
 export type MemberView = {
   readonly id?: number;
+  /** The ID in etcd's API, in decimal. */
+  readonly memberId?: string;
   /** The name in the member list. Empty until the member has started for the first time. */
   readonly name?: string;
   /** Set if the member list has it as a learner, whether or not it responds. */
@@ -72,7 +74,7 @@ export type MemberView = {
   /** Database bytes in use, and the quota (0 for none). */
   readonly inUseBytes?: number;
   readonly quotaBytes?: number;
-  /** Active alarms, such as `NOSPACE`. */
+  /** Active alarms, such as `NOSPACE`. Other members report those of an unreachable one. */
   readonly alarms?: readonly string[];
   /** Why the cluster rejects writes, if it does so on purpose. */
   readonly readOnly?: 'fence' | 'copy';

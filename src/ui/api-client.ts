@@ -3,23 +3,33 @@
  * values are base64, and 64-bit integers are strings.
  */
 
-import { signal } from '@preact/signals';
+import { describeError } from './error-text.ts';
+import { isLoginRequired, readLogin, user, userOf } from './login.ts';
 
-/** True from when the node requires a login until the user logs in. */
-export const isLoginRequired = signal(false);
+/** The gRPC status codes of an outage. */
+const DEADLINE_EXCEEDED = 4;
+const UNAVAILABLE = 14;
 
-/** The logged-in user, as stored in this browser. Empty if none, or outside a browser. */
-export const user = signal<string>(globalThis.localStorage?.user ?? '');
+const UNAUTHENTICATED = 16;
 
-/** An error response, with the node's message. */
+/** An error response. Its message is a sentence for the user. */
 export class ApiError extends Error {
   /** The gRPC status code. */
   readonly code: number;
+  /** The node's own message. */
+  readonly reason: string;
 
-  constructor(code: number, message: string) {
-    super(message);
+  constructor(code: number, reason: string) {
+    super(describeError(reason));
     this.code = code;
+    this.reason = reason;
   }
+}
+
+/** Returns true for an error that ends with an outage or with the next login. */
+export function isTransient(cause: unknown): boolean {
+  const codes = [DEADLINE_EXCEEDED, UNAVAILABLE, UNAUTHENTICATED];
+  return cause instanceof ApiError && codes.includes(cause.code);
 }
 
 /** A key-value pair in etcd's JSON. */
@@ -41,7 +51,7 @@ export type RangeResponse = {
 };
 
 /** Error messages which mean that a login is required. */
-const LOGIN_REQUIRED = /user name is empty|invalid auth token|user name not found/;
+const LOGIN_REQUIRED = /user name is empty|invalid auth token|revision of auth store is old/;
 
 /** Calls a JSON gateway method, such as `kv/range`. @throws ApiError */
 export async function callGateway<Result>(
@@ -49,13 +59,13 @@ export async function callGateway<Result>(
   body: object,
   signal?: AbortSignal,
 ): Promise<Result> {
-  const response = await send(`v3/${path}`, 'POST', JSON.stringify(body), {}, signal);
+  const response = await sendRequest(`v3/${path}`, 'POST', { body: JSON.stringify(body), signal });
   return (await response.json()) as Result;
 }
 
 /** Gets JSON from a web UI endpoint or a v2 path. @throws ApiError */
 export async function getJson<Result>(path: string): Promise<Result> {
-  return (await send(path, 'GET')).json() as Promise<Result>;
+  return (await sendRequest(path, 'GET')).json() as Promise<Result>;
 }
 
 /** Sends a PUT to a web UI endpoint or a v2 path. @throws ApiError */
@@ -63,61 +73,51 @@ export async function sendPut(
   path: string,
   form?: Readonly<Record<string, string>>,
 ): Promise<void> {
-  const type = { 'content-type': 'application/x-www-form-urlencoded' };
-  if (form === undefined) await send(path, 'PUT');
-  else await send(path, 'PUT', new URLSearchParams(form).toString(), type);
+  await sendRequest(path, 'PUT', { body: form && new URLSearchParams(form) });
 }
 
 /** Sends a PUT to a web UI endpoint, and returns its JSON. @throws ApiError */
 export async function putJson<Result>(path: string): Promise<Result> {
-  return (await send(path, 'PUT')).json() as Promise<Result>;
+  return (await sendRequest(path, 'PUT')).json() as Promise<Result>;
 }
 
 /** Sends a DELETE to a web UI endpoint or a v2 path. @throws ApiError */
 export async function sendDelete(path: string): Promise<void> {
-  await send(path, 'DELETE');
+  await sendRequest(path, 'DELETE');
 }
 
-/** Logs in. The session cookie authenticates later requests. @throws ApiError */
-export async function logIn(name: string, password: string): Promise<void> {
-  const { token } = await callGateway<{ token: string }>('auth/authenticate', { name, password });
-  await send('session', 'PUT', undefined, { authorization: token });
-  remember(name);
-}
+type RequestOptions = {
+  readonly body?: string | URLSearchParams | undefined;
+  readonly headers?: Record<string, string>;
+  readonly signal?: AbortSignal | undefined;
+};
 
-/** Logs out. */
-export async function logOut(): Promise<void> {
-  await send('session', 'PUT');
-  remember('');
-}
-
-function remember(name: string): void {
-  localStorage.user = name;
-  user.value = name;
-  isLoginRequired.value = name === '';
-}
-
-async function send(
+/** Sends a request, and returns its response if it succeeded. @throws ApiError */
+export async function sendRequest(
   path: string,
   method: string,
-  body?: string,
-  headers: Record<string, string> = {},
-  signal?: AbortSignal,
+  { body, headers = {}, signal }: RequestOptions = {},
 ): Promise<Response> {
-  const response = await fetch(path, {
-    method,
-    headers,
-    body: body ?? null,
-    signal: signal ?? null,
-  }).catch((cause: Error) => {
-    if (cause.name === 'AbortError') throw cause;
-    throw new ApiError(14, 'Cannot reach the node');
-  });
+  const login = readLogin();
+  // Another tab has changed the user, and this one is about to reload.
+  if (userOf(login) !== user) throw new ApiError(UNAUTHENTICATED, 'the user has changed');
+  const request = { method, headers, body: body ?? null, signal: signal ?? null };
+  const response = await fetch(path, request).catch(rethrowAsUnreachable);
   if (response.ok) return response;
   const text = await response.text();
-  const { code = 2, message = text } = parse(text);
-  if (LOGIN_REQUIRED.test(message)) isLoginRequired.value = true;
-  throw new ApiError(code, message);
+  const { code = response.status > 501 ? UNAVAILABLE : 2, message = text } = parse(text);
+  throw errorOf(code, message, login);
+}
+
+/** Returns the error for a rejection, and locks the page if `login` is current and has ended. */
+export function errorOf(code: number, reason: string, login: string): ApiError {
+  if (!LOGIN_REQUIRED.test(reason)) return new ApiError(code, reason);
+  if (login === readLogin()) isLoginRequired.value = true;
+  return new ApiError(UNAUTHENTICATED, 'you are not logged in');
+}
+
+function rethrowAsUnreachable(cause: Error): never {
+  throw cause.name === 'AbortError' ? cause : new ApiError(UNAVAILABLE, 'cannot reach the node');
 }
 
 /** Streams JSON lines from a web UI endpoint until the node ends the response. @throws ApiError */
@@ -141,11 +141,12 @@ export async function readLines(
   onLine: (line: string) => void,
   signal: AbortSignal,
 ): Promise<void> {
-  const { body: stream } = await send(path, body === undefined ? 'GET' : 'POST', body, {}, signal);
+  const method = body === undefined ? 'GET' : 'POST';
+  const { body: stream } = await sendRequest(path, method, { body, signal });
   const reader = stream!.pipeThrough(new TextDecoderStream()).getReader();
   const parts: string[] = [];
   for (;;) {
-    const { done, value } = await reader.read();
+    const { done, value } = await reader.read().catch(rethrowAsUnreachable);
     if (done) return;
     const [end = '', ...lines] = value.split('\n');
     parts.push(end);

@@ -10,9 +10,12 @@ type BackupStatusProps = {
   readonly backup: BackupView | undefined;
   /** Undefined if the user may not read the members' logs. */
   readonly logs: readonly MemberLog[] | undefined;
+  /** True if the state may no longer hold. Its ages would mislead. */
+  readonly isStale: boolean;
 };
 
-export function BackupStatus({ backup, logs }: BackupStatusProps) {
+export function BackupStatus({ backup, logs, isStale }: BackupStatusProps) {
+  if (isStale) return <p class="card health warning">Backup status is unknown.</p>;
   const [level, summary] = summarize(backup);
   return (
     <div class="card">

@@ -1,7 +1,9 @@
 /** A button that asks for confirmation before an irreversible action. */
 
 import { useSignal } from '@preact/signals';
+import { ActionError, isRepeated } from './action-controls.tsx';
 import { useFocus } from './focus.ts';
+import { useAction } from './use-action.ts';
 
 type ConfirmButtonProps = {
   readonly label: string;
@@ -9,20 +11,32 @@ type ConfirmButtonProps = {
   readonly effect: string;
   /** True if the action deletes data or removes a safeguard. */
   readonly isDestructive?: boolean;
-  readonly onConfirm: () => void;
+  readonly onConfirm: () => Promise<unknown>;
 };
 
 export function ConfirmButton({ label, effect, isDestructive, onConfirm }: ConfirmButtonProps) {
   const isConfirming = useSignal(false);
-  const toggle = () => {
+  const action = useAction();
+  const toggle = (event: MouseEvent): boolean => {
+    if (isRepeated(event) || action.isRunning.value) return false;
     isConfirming.value = !isConfirming.value;
+    return true;
   };
   const focused = useFocus(isConfirming.value);
   if (!isConfirming.value) {
     return (
-      <button ref={focused} type="button" class={isDestructive ? 'danger' : ''} onClick={toggle}>
-        {label}
-      </button>
+      <>
+        <button
+          ref={focused}
+          type="button"
+          class={isDestructive ? 'danger' : ''}
+          aria-disabled={action.isRunning.value}
+          onClick={toggle}
+        >
+          {label}
+        </button>
+        <ActionError action={action} />
+      </>
     );
   }
   return (
@@ -31,10 +45,7 @@ export function ConfirmButton({ label, effect, isDestructive, onConfirm }: Confi
       <button
         type="button"
         class={isDestructive ? 'main danger' : 'main'}
-        onClick={() => {
-          toggle();
-          onConfirm();
-        }}
+        onClick={(event) => toggle(event) && action.run(onConfirm)}
       >
         {label}
       </button>{' '}

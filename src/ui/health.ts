@@ -19,8 +19,11 @@ const NEARLY_FULL = 0.9;
 
 const DAY_SECONDS = 86_400;
 
+/** The health of a cluster whose node does not respond. */
+export const UNKNOWN_HEALTH: Health = { level: 'warning', text: 'Cluster status is unknown.' };
+
 /** Returns the cluster's health, reporting the most severe problem. */
-export function assessHealth({ members, atSeconds }: ClusterView): Health {
+export function assessHealth({ members, atSeconds, backup }: ClusterView): Health {
   const voters = members.filter(({ role, isLearner }) => role !== 'learner' && !isLearner);
   const up = voters.filter(({ error }) => error === '');
   const needed = Math.floor(voters.length / 2) + 1;
@@ -36,13 +39,16 @@ export function assessHealth({ members, atSeconds }: ClusterView): Health {
   }
   for (const [alarm, what] of ALARMS) {
     const raised = members.filter(({ alarms = [] }) => alarms.includes(alarm)).map(memberName);
-    if (raised.length > 0) return { level: 'bad', text: `${list(raised)} ${what}` };
+    if (raised.length === 0) continue;
+    const down = unreachable.length === 0 ? '' : ` ${describeUnreachable(unreachable)}`;
+    return { level: 'bad', text: `${list(raised)} ${what}${down}` };
   }
   const spare = `${mayFail(up, needed)} can fail without an outage.`;
   const warn = (text: string): Health => ({ level: 'warning', text: `${text} ${spare}` });
   const readOnly = members.find(({ role }) => role === 'leader')?.readOnly;
   const warnings = readOnly === undefined ? [] : [READ_ONLY[readOnly]];
   if (unreachable.length > 0) warnings.push(describeUnreachable(unreachable));
+  if (backup !== undefined && backup.error !== '') warnings.push('Backups are failing.');
   if (warnings.length > 0) return warn(warnings.join(' '));
   const full = members.filter(isNearlyFull).map(memberName);
   if (full.length > 0) return warn(`${list(full)}: close to the space quota.`);

@@ -1,24 +1,29 @@
-/** Entry point of the web UI at /ui/: routing and login. */
+/** Entry point of the web UI at /ui/: routing, and what every page shows. */
 
-import { computed, effect, useSignal } from '@preact/signals';
+import { computed, effect } from '@preact/signals';
 import { type ComponentChildren, render } from 'preact';
-import { isLoginRequired, logIn, logOut, user } from './api-client.ts';
 import { Clients } from './clients/clients.tsx';
 import { ErrorAlert } from './error-alert.tsx';
-import { showName } from './key-text.ts';
+import { showMoment } from './format.ts';
 import { Keys } from './keys/keys.tsx';
-import { hasUnsavedEdits, mayDiscardEdits, route } from './navigation.ts';
+import { isLoginRequired } from './login.ts';
+import { LoginForm, LogoutButton } from './login-form.tsx';
+import { hasUnsavedEdits, route } from './navigation.ts';
+import { keepPinging, unreachableSinceMs } from './node-state.ts';
+import { DownloadProgress } from './operate/backup.tsx';
 import { Operate } from './operate/operate.tsx';
 import { Overview } from './overview.tsx';
+import { isAnyStale, WallClock } from './polled.ts';
 import { Quotas } from './quotas/quotas.tsx';
 import { LiveRaft } from './raft/live-raft.tsx';
 import { Services } from './services/services.tsx';
+import { strayErrorMessage } from './use-action.ts';
 import { Users } from './users.tsx';
 import './main.css';
 
 /** The pages by the first segment of the route's path. The first is the default. */
 const PAGES: readonly (readonly [path: string, name: string, Page: () => ComponentChildren])[] = [
-  ['overview', 'Overview', () => <Overview wallMs={Date.now} />],
+  ['overview', 'Overview', Overview],
   ['keys', 'Keys', Keys],
   ['services', 'Services', Services],
   ['clients', 'Clients', Clients],
@@ -38,11 +43,6 @@ effect(() => {
 function Pages() {
   const [here, , Page] = shown.value;
   const isLocked = isLoginRequired.value;
-  const leave = (): void => {
-    if (!mayDiscardEdits()) return;
-    hasUnsavedEdits.value = false;
-    void logOut();
-  };
   return (
     <>
       <header>
@@ -55,47 +55,38 @@ function Pages() {
           ))}
           <a href="lab/">Lab</a>
         </nav>
-        {user.value !== '' && (
-          <button type="button" onClick={leave}>
-            Log out ({showName(user.value)})
-          </button>
-        )}
+        <LogoutButton />
       </header>
-      {isLocked && <Login />}
-      {/* If the token expires during an edit, the edit is kept for after the login. */}
-      <div hidden={isLocked}>{(!isLocked || hasUnsavedEdits.value) && <Page />}</div>
+      <Banner />
+      {isLocked && <LoginForm />}
+      {/* If the token expires during an edit, the edit is kept for the same user's next login. */}
+      <div hidden={isLocked} class={isAnyStale.value ? 'stale' : ''}>
+        {(!isLocked || hasUnsavedEdits.value) && <Page />}
+      </div>
     </>
   );
 }
 
-function Login() {
-  const error = useSignal('');
-  const submit = async (event: SubmitEvent) => {
-    event.preventDefault();
-    const form = new FormData(event.target as HTMLFormElement);
-    await logIn(String(form.get('name')), String(form.get('password'))).catch((cause: Error) => {
-      error.value = cause.message;
-    });
-  };
+/** Shows what belongs to no part of the page. It stays in view. */
+function Banner() {
+  const sinceMs = unreachableSinceMs.value;
+  const outage =
+    sinceMs === undefined
+      ? ''
+      : `Cannot reach the node. The data shown is from ${showMoment(sinceMs)} or earlier.`;
   return (
-    <main class="narrow">
-      <form onSubmit={submit}>
-        <h1>Log in</h1>
-        <p>This cluster requires authentication.</p>
-        <label>
-          User <input name="name" required autocomplete="username" />
-        </label>
-        <label>
-          Password
-          <input name="password" type="password" required autocomplete="current-password" />
-        </label>
-        <button type="submit" class="main">
-          Log in
-        </button>
-        <ErrorAlert text={error.value} />
-      </form>
-    </main>
+    <div class="banner">
+      <ErrorAlert text={outage} />
+      <ErrorAlert text={strayErrorMessage.value} />
+      <DownloadProgress />
+    </div>
   );
 }
 
-render(<Pages />, document.body);
+render(
+  <WallClock.Provider value={Date.now}>
+    <Pages />
+  </WallClock.Provider>,
+  document.body,
+);
+void keepPinging(Date.now);

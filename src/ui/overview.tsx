@@ -1,6 +1,7 @@
 /** The overview page: cluster health, each member's activity, events and backups. */
 
 import { useSignal } from '@preact/signals';
+import { useContext } from 'preact/hooks';
 import type {
   ClusterView,
   MemberActivity,
@@ -14,10 +15,10 @@ import { Charts } from './charts.tsx';
 import { ErrorAlert } from './error-alert.tsx';
 import { showBytes, showMoment, showNumber, showSeconds } from './format.ts';
 import { HeadedTable } from './headed-table.tsx';
-import { assessHealth } from './health.ts';
+import { assessHealth, UNKNOWN_HEALTH } from './health.ts';
 import { escapeHidden, showName } from './key-text.ts';
 import { memberName, nodeName, readClusterView } from './member-names.ts';
-import { usePolled } from './polled.ts';
+import { usePolled, WallClock } from './polled.ts';
 import { buildTimeline, describeClockSkew } from './timeline.ts';
 import { Zones } from './zones.tsx';
 
@@ -59,11 +60,9 @@ const LOG_POLL_MS = 5_000;
 /** Clock skew from which a warning is shown. No response is delayed that long. */
 const CLOCK_SKEW_MINUTES = 2;
 
-/** The health shown while the node does not respond. */
-const UNKNOWN = { level: 'warning', text: 'Cluster status is unknown.' } as const;
-
-/** Renders the overview page. @param wallMs returns the browser's wall-clock time */
-export function Overview({ wallMs }: { wallMs: () => number }) {
+/** Renders the overview page. */
+export function Overview() {
+  const wallMs = useContext(WallClock);
   const view = usePolled(POLL_MS, () => readCluster(wallMs));
   // Not all users may read the log, so its error is hidden. The cluster poll reports outages.
   const logs = usePolled(LOG_POLL_MS, () => getJson<MemberLog[]>('log')).value.value;
@@ -71,16 +70,14 @@ export function Overview({ wallMs }: { wallMs: () => number }) {
   const now = view.value.value;
   if (now === undefined) return <main>{<ErrorAlert text={errorMessage} />}</main>;
   const { members, nodeId } = now;
-  const { level, text } = errorMessage === '' ? assessHealth(now) : UNKNOWN;
+  const { level, text } = view.isStale.value ? UNKNOWN_HEALTH : assessHealth(now);
   const applyRate = members.find(({ role }) => role === 'leader')?.work?.appliedRate ?? 0;
   return (
     <main>
       <h1 class={`health ${level}`} aria-live="polite">
         {text}
       </h1>
-      <ErrorAlert
-        text={errorMessage === '' ? '' : `${errorMessage}. Showing the last known state.`}
-      />
+      <ErrorAlert text={errorMessage} />
       <ClockSkewWarning nodeId={nodeId} aheadSeconds={now.aheadSeconds} />
       <HeadedTable heads={COLUMNS.map(([head]) => head)}>
         {members.map((member) => (
@@ -93,7 +90,7 @@ export function Overview({ wallMs }: { wallMs: () => number }) {
         {logs !== undefined && <Timeline logs={logs} />}
         <div>
           <h2>Backups</h2>
-          <BackupStatus backup={now.backup} logs={logs} />
+          <BackupStatus backup={now.backup} logs={logs} isStale={view.isStale.value} />
           <Requests members={members} />
         </div>
       </div>

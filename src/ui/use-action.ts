@@ -1,27 +1,69 @@
-/** Runs a user action, records any error, and refreshes the page's data. */
-
-import { type ReadonlySignal, useSignal } from '@preact/signals';
-
-/** Runs an action and resolves to true if it succeeded. */
-export type Attempt = (run: () => Promise<unknown>) => Promise<boolean>;
-
 /**
- * Returns an action runner and its last error. @param refresh refreshes the page after each action
+ * Runs a control's action, one at a time, and then refreshes the page's polled data.
+ *
+ * Only the latest action's error is shown. It goes away with the next action, with its control or,
+ * if an outage caused it, with that outage.
  */
-export function useAction(refresh: () => Promise<void>): {
-  readonly attempt: Attempt;
-  /** The last action's error; empty if it succeeded. */
+
+import { computed, effect, type ReadonlySignal, signal, useSignal } from '@preact/signals';
+import { useEffect, useMemo } from 'preact/hooks';
+import { isTransient } from './api-client.ts';
+import { route } from './navigation.ts';
+import { recoveryCount } from './node-state.ts';
+import { refreshAll } from './polled.ts';
+
+export type Action = {
+  /** Runs `work` unless an earlier run is in flight. Resolves to true if it succeeded. */
+  readonly run: (work: () => Promise<unknown>) => Promise<boolean>;
+  readonly isRunning: ReadonlySignal<boolean>;
+  /** Empty if there is no error. */
   readonly errorMessage: ReadonlySignal<string>;
-} {
-  const errorMessage = useSignal('');
-  const attempt: Attempt = async (run) => {
-    errorMessage.value = '';
-    const reportError = (cause: Error): void => {
-      errorMessage.value ||= cause.message;
-    };
-    await run().catch(reportError);
-    await refresh().catch(reportError);
-    return errorMessage.value === '';
+};
+
+/** The latest error. It has no control if the user left that control before the action failed. */
+const failure = signal<{ readonly control?: object; readonly cause: Error } | undefined>(undefined);
+
+effect(() => {
+  void recoveryCount.value;
+  if (isTransient(failure.peek()?.cause)) failure.value = undefined;
+});
+effect(() => {
+  void route.value;
+  if (failure.peek()?.control === undefined) failure.value = undefined;
+});
+
+function errorOf(control: object | undefined): ReadonlySignal<string> {
+  return computed(() => (failure.value?.control === control && failure.value?.cause.message) || '');
+}
+
+/** The error of an action whose control is no longer on the page; empty if there is none. */
+export const strayErrorMessage = errorOf(undefined);
+
+export function useAction(): Action {
+  const isRunning = useSignal(false);
+  const control = useMemo(() => ({ isShown: true }), []);
+  const errorMessage = useMemo(() => errorOf(control), []);
+  useEffect(
+    () => () => {
+      control.isShown = false;
+    },
+    [],
+  );
+  const run: Action['run'] = async (work) => {
+    if (isRunning.value) return false;
+    isRunning.value = true;
+    failure.value = undefined;
+    try {
+      await work();
+      await refreshAll();
+      return true;
+    } catch (cause) {
+      failure.value = { cause: cause as Error, ...(control.isShown && { control }) };
+      void refreshAll();
+      return false;
+    } finally {
+      isRunning.value = false;
+    }
   };
-  return { attempt, errorMessage };
+  return { run, isRunning, errorMessage };
 }

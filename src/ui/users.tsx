@@ -1,11 +1,11 @@
 /** The RBAC page: users with their roles, and roles with their permissions. */
 
+import { ActionButton, ActionForm } from './action-controls.tsx';
 import { callGateway, fromBase64, toBase64 } from './api-client.ts';
 import { ConfirmButton } from './confirm-button.tsx';
 import { ErrorAlert } from './error-alert.tsx';
 import { compare, prefixEnd, readKey, showKey, showName } from './key-text.ts';
 import { usePolled } from './polled.ts';
-import { type Attempt, useAction } from './use-action.ts';
 
 const POLL_MS = 5_000;
 
@@ -50,37 +50,34 @@ export async function readRole(name: string): Promise<Role> {
 
 export function Users() {
   const access = usePolled(POLL_MS, readAccess);
-  const { attempt, errorMessage } = useAction(access.refresh);
   const now = access.value.value;
   return (
     <main>
-      <ErrorAlert text={errorMessage.value || access.errorMessage.value} />
+      <ErrorAlert text={access.errorMessage.value} />
       {now !== undefined && (
         <>
-          <Switch access={now} attempt={attempt} />
+          <Switch access={now} />
           <h2>Users</h2>
           <ul class="rows">
             {now.users.map((user) => (
-              <UserRow key={user.name} user={user} roles={now.roles} attempt={attempt} />
+              <UserRow key={user.name} user={user} roles={now.roles} />
             ))}
           </ul>
           <Form
             fields={['name', 'password']}
             action="Add user"
-            onSubmit={({ name, password }) =>
-              attempt(() => callGateway('auth/user/add', { name, password }))
-            }
+            onSubmit={({ name, password }) => callGateway('auth/user/add', { name, password })}
           />
           <h2>Roles</h2>
           <ul class="rows">
             {now.roles.map((role) => (
-              <RoleRow key={role.name} role={role} attempt={attempt} />
+              <RoleRow key={role.name} role={role} />
             ))}
           </ul>
           <Form
             fields={['name']}
             action="Add role"
-            onSubmit={({ name }) => attempt(() => callGateway('auth/role/add', { name }))}
+            onSubmit={({ name }) => callGateway('auth/role/add', { name })}
           />
         </>
       )}
@@ -88,10 +85,8 @@ export function Users() {
   );
 }
 
-type PartProps = { readonly attempt: Attempt };
-
 /** Renders the control that enables or disables authentication. */
-function Switch({ access: { isEnabled, users }, attempt }: PartProps & { access: Access }) {
+function Switch({ access: { isEnabled, users } }: { access: Access }) {
   const hasRoot = users.some(({ name, roles }) => name === 'root' && roles.includes('root'));
   return (
     <>
@@ -101,6 +96,7 @@ function Switch({ access: { isEnabled, users }, attempt }: PartProps & { access:
       )}
       {(isEnabled || hasRoot) && (
         <ConfirmButton
+          key={isEnabled}
           isDestructive={isEnabled}
           label={isEnabled ? 'Disable authentication' : 'Enable authentication'}
           effect={
@@ -108,16 +104,14 @@ function Switch({ access: { isEnabled, users }, attempt }: PartProps & { access:
               ? 'Any client that can reach the cluster will have full access.'
               : 'Every client, including this browser, will have to log in.'
           }
-          onConfirm={() =>
-            attempt(() => callGateway(`auth/${isEnabled ? 'disable' : 'enable'}`, {}))
-          }
+          onConfirm={() => callGateway(`auth/${isEnabled ? 'disable' : 'enable'}`, {})}
         />
       )}
     </>
   );
 }
 
-function UserRow({ user, roles, attempt }: PartProps & { user: User; roles: readonly Role[] }) {
+function UserRow({ user, roles }: { user: User; roles: readonly Role[] }) {
   const { name } = user;
   const names = new Set(['root', ...roles.map((role) => role.name)]);
   const others = [...names].filter((role) => !user.roles.includes(role));
@@ -125,65 +119,64 @@ function UserRow({ user, roles, attempt }: PartProps & { user: User; roles: read
     <li>
       <strong>{showName(name)}</strong>
       {user.roles.map((role) => (
-        <button
+        <ActionButton
           key={role}
-          type="button"
           title={`Revoke the role ${showName(role)} from ${showName(name)}`}
-          onClick={() => attempt(() => callGateway('auth/user/revoke', { name, role }))}
+          onPress={() => callGateway('auth/user/revoke', { name, role })}
         >
           {showName(role)} ×
-        </button>
+        </ActionButton>
       ))}
       <span class="steps">
-        <select
-          aria-label={`Grant ${showName(name)} a role`}
-          value=""
-          onChange={({ currentTarget }) => {
-            const role = currentTarget.value;
-            if (role !== '')
-              void attempt(() => callGateway('auth/user/grant', { user: name, role }));
-          }}
+        <ActionForm
+          class="inline"
+          onSubmit={({ role }) => callGateway('auth/user/grant', { user: name, role })}
         >
-          <option value="">Grant a role…</option>
-          {others.map((role) => (
-            <option key={role} value={role}>
-              {showName(role)}
-            </option>
-          ))}
-        </select>
+          <select
+            key={others.join()}
+            name="role"
+            required
+            aria-label={`Grant ${showName(name)} a role`}
+          >
+            <option value="">Grant a role…</option>
+            {others.map((role) => (
+              <option key={role} value={role}>
+                {showName(role)}
+              </option>
+            ))}
+          </select>
+          <button type="submit">Grant role</button>
+        </ActionForm>
         <ConfirmButton
           isDestructive
           label="Delete"
           effect="Clients logged in as this user will lose access immediately."
-          onConfirm={() => attempt(() => callGateway('auth/user/delete', { name }))}
+          onConfirm={() => callGateway('auth/user/delete', { name })}
         />
       </span>
     </li>
   );
 }
 
-function RoleRow({ role: { name, permissions }, attempt }: PartProps & { role: Role }) {
+function RoleRow({ role: { name, permissions } }: { role: Role }) {
   return (
     <li>
       <strong>{showName(name)}</strong>
       {permissions.map(({ permType = 'READ', key = '', range_end }) => (
-        <button
+        <ActionButton
           key={`${permType} ${key} ${range_end}`}
-          type="button"
           title={`Revoke this permission from ${showName(name)}`}
-          onClick={() =>
-            attempt(() => callGateway('auth/role/revoke', { role: name, key, range_end }))
-          }
+          onPress={() => callGateway('auth/role/revoke', { role: name, key, range_end })}
         >
           {permType.toLowerCase()} <code>{showRange(key, range_end)}</code> ×
-        </button>
+        </ActionButton>
       ))}
       <span class="steps">
         <ConfirmButton
           isDestructive
           label="Delete"
           effect="Users with this role will lose its permissions."
-          onConfirm={() => attempt(() => callGateway('auth/role/delete', { role: name }))}
+          onConfirm={() => callGateway('auth/role/delete', { role: name })}
         />
       </span>
       <Form
@@ -197,7 +190,7 @@ function RoleRow({ role: { name, permissions }, attempt }: PartProps & { role: R
             key: toBase64(key),
             range_end: toBase64(prefixEnd(key)),
           };
-          return attempt(() => callGateway('auth/role/grant', { name, perm }));
+          return callGateway('auth/role/grant', { name, perm });
         }}
       />
     </li>
@@ -219,7 +212,7 @@ type FormProps = {
   readonly fields: readonly string[];
   readonly choices?: readonly string[];
   readonly action: string;
-  readonly onSubmit: (values: Readonly<Record<string, string>>) => Promise<boolean>;
+  readonly onSubmit: (values: Readonly<Record<string, string>>) => Promise<unknown>;
 };
 
 /** Clears the fields that still hold the submitted values, and keeps those edited since. */
@@ -235,13 +228,11 @@ const PLAIN = { type: 'text', autocomplete: 'off' } as const;
 /** Renders a one-line form. */
 function Form({ fields, choices = [], action, onSubmit }: FormProps) {
   return (
-    <form
+    <ActionForm
       class="row"
-      onSubmit={(event) => {
-        event.preventDefault();
-        const form = event.currentTarget;
-        const values = Object.fromEntries(new FormData(form)) as Record<string, string>;
-        void onSubmit(values).then((isDone) => isDone && empty(form, values));
+      onSubmit={async (values, form) => {
+        await onSubmit(values);
+        empty(form, values);
       }}
     >
       {choices.length > 0 && (
@@ -260,10 +251,10 @@ function Form({ fields, choices = [], action, onSubmit }: FormProps) {
           {...(field === 'password' ? SECRET : PLAIN)}
           aria-label={`${action}: ${field}`}
           placeholder={field}
-          required={field === 'name'}
+          required={field !== 'key prefix'}
         />
       ))}
       <button type="submit">{action}</button>
-    </form>
+    </ActionForm>
   );
 }

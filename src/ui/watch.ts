@@ -1,6 +1,7 @@
 /** Watches keys through etcd's JSON gateway, which sends one response per line. */
 
-import { ApiError, type Pair, readLines } from './api-client.ts';
+import { ApiError, errorOf, isTransient, type Pair, readLines } from './api-client.ts';
+import { readLogin } from './login.ts';
 
 /** An event of a watch; a put when it has no type. */
 export type WatchEvent = { readonly type?: 'DELETE'; readonly kv: Pair };
@@ -56,18 +57,21 @@ export async function watch(
   const requests: object[] = [{ create_request: watched }];
   if (onCaughtUp !== undefined) requests.push({ progress_request: {} });
   const body = requests.map((request) => JSON.stringify(request)).join('\n');
+  const login = readLogin();
   await readLines(
     'v3/watch',
     body,
     (line) => {
       const { result = {}, error }: WatchLine = JSON.parse(line);
       if (error !== undefined) {
-        throw new ApiError(error.grpc_code ?? error.code ?? 2, error.message);
+        throw errorOf(error.grpc_code ?? error.code ?? 2, error.message, login);
       }
       const { events, created, canceled, compact_revision, cancel_reason } = result;
       if (compact_revision !== undefined) throw new CompactedError(compact_revision);
-      if (canceled === true)
-        throw new ApiError(2, cancel_reason ?? 'The server cancelled the watch.');
+      if (canceled === true) {
+        const reason = cancel_reason?.replace(/^rpc error: .*? desc = /, '');
+        throw errorOf(2, reason ?? 'the node cancelled the watch', login);
+      }
       if (events !== undefined) onEvents(events);
       else if (created !== true) onCaughtUp?.();
     },
@@ -78,20 +82,24 @@ export async function watch(
 /** Delay before reconnecting to an unavailable node. */
 const RECONNECT_MS = 1_000;
 
-/** The gRPC status code UNAVAILABLE. */
-const UNAVAILABLE = 14;
+/** The receiver of a lasting watch. */
+export type Watcher = {
+  readonly onEvents: (events: readonly WatchEvent[]) => void;
+  /** Receives a message while the watch is interrupted, and '' once it recovers. */
+  readonly onStatus: (message: string) => void;
+  /** Called if undelivered events were compacted. Returns the revision at which to resume. */
+  readonly onCompacted: (oldestRevision: string) => Promise<string>;
+};
 
 /**
- * Watches until `signal` aborts. After a disconnect it reconnects and resumes where it stopped.
+ * Watches until `signal` aborts. After an outage or a new login, it resumes where it stopped.
  *
- * @param onStatus receives a message while the watch is interrupted, and '' once it recovers
- * @throws ApiError for any error other than UNAVAILABLE
+ * @throws ApiError for any other error
  */
 export async function keepWatching(
   watched: Watched,
-  onEvents: (events: readonly WatchEvent[]) => void,
+  { onEvents, onStatus, onCompacted }: Watcher,
   signal: AbortSignal,
-  onStatus: (reason: string) => void,
 ): Promise<void> {
   let { start_revision } = watched;
   const deliver = (events: readonly WatchEvent[]): void => {
@@ -99,13 +107,18 @@ export async function keepWatching(
     if (last !== undefined) start_revision = String(Number(last.kv.mod_revision) + 1);
     onEvents(events);
   };
+  const skipCompacted = async (cause: Error): Promise<void> => {
+    if (!(cause instanceof CompactedError)) throw cause;
+    start_revision = await onCompacted(cause.revision);
+  };
   while (!signal.aborted) {
-    const from = { ...watched, start_revision };
-    await watch(from, deliver, signal, () => onStatus('')).catch((cause: Error) => {
-      if (cause instanceof ApiError && cause.code !== UNAVAILABLE) throw cause;
-    });
+    await watch({ ...watched, start_revision }, deliver, signal, () => onStatus(''))
+      .catch(skipCompacted)
+      .catch((cause: Error) => {
+        if (!signal.aborted && !isTransient(cause)) throw cause;
+      });
     if (signal.aborted) return;
-    onStatus('Cannot reach the node. The data shown may be stale.');
+    onStatus('Live updates are interrupted. Reconnecting…');
     await new Promise((resolve) => setTimeout(resolve, RECONNECT_MS));
   }
 }

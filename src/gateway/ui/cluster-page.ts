@@ -17,6 +17,7 @@ import { ClusterMonitor, type MonitoredNode } from '../../client/operations/clus
 import { roundTripsOf, statusRows } from '../../client/operations/status-rows.ts';
 import { formatEndpoint, parseEndpoint } from '../../client/routing/endpoint.ts';
 import { RpcError } from '../calls/call.ts';
+import { memberIdOf } from '../calls/member-id.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import type { Exchange } from '../http/exchange.ts';
 import { KNOWN_MEMBERS, rosterOf } from '../v3/cluster.ts';
@@ -162,6 +163,9 @@ export class ClusterPage {
     const { nodeId, clusterId } = this.#node;
     const backup = backupViewOf(nodes);
     const isPlaced = this.#roster.some(hasPlacement);
+    const [newest] = nodes
+      .flatMap(({ status }) => status ?? [])
+      .sort((a, b) => b.appliedIndex - a.appliedIndex);
     return {
       ...(backup === undefined ? {} : { backup }),
       ...(isPlaced && { zoneWarnings: zoneWarnings(this.#voters) }),
@@ -171,11 +175,15 @@ export class ClusterPage {
       members: nodes.map((node, slot) => {
         const record = this.#roster.find(({ id }) => id === node.nodeId);
         const listed = record && {
+          memberId: String(memberIdOf(clusterId, record.id)),
           name: record.name,
           ...(!this.#voters.includes(record) && { isLearner: true as const }),
           ...(isPlaced && fullPlacement(record)),
         };
-        return { ...memberView(node, rows[slot]!), ...listed };
+        const alarms = listAlarms(node.status ?? newest ?? { alarms: [] })
+          .filter((alarm) => alarm.nodeId === node.nodeId)
+          .map(({ kind }) => ALARM_KIND_NAMES[kind]);
+        return { ...memberView(node, rows[slot]!), ...listed, alarms };
       }),
     };
   }
@@ -201,9 +209,6 @@ function memberView(
     version: status.version,
     inUseBytes: status.dbSizeInUseBytes,
     quotaBytes: status.quotaBytes,
-    alarms: listAlarms(status)
-      .filter(({ nodeId }) => nodeId === status.nodeId)
-      .map(({ kind }) => ALARM_KIND_NAMES[kind]),
     ...(status.isCopy && { readOnly: 'copy' }),
     ...(status.isFenced && { readOnly: 'fence' }),
     ...(work === undefined ? {} : { work, requests }),

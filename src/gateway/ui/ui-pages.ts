@@ -3,6 +3,8 @@
  * everything else, it calls the JSON gateway at `/ui/v3/…`, where its cookie is accepted.
  */
 
+import { NO_NODE } from '../../../include/node.ts';
+import { FrameType } from '../../../include/rpc.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import { handleSession } from '../http/cookie.ts';
 import { type Exchange, respondText, respondWith } from '../http/exchange.ts';
@@ -18,6 +20,7 @@ import { createLoadPage } from './load-page.ts';
 import type { MemberChannels } from './member-channels.ts';
 import { addMember, listLearners, moveLeader, setLevel } from './member-pages.ts';
 import { filePages } from './page-files.ts';
+import { respondJson } from './respond-json.ts';
 import { handleTimes } from './times-page.ts';
 import { handleUsage } from './usage-page.ts';
 
@@ -56,6 +59,7 @@ export function createUiPages({ node, channels, streams, siblings, faults }: UiS
     ...NAMES.map((name) => [`/ui/${name}`, get(redirectTo(`/ui/#${name}`))] as const),
     ['/ui/lab', get(redirectTo('/ui/lab/'))],
     ['/ui/cluster', get((exchange) => void cluster.handleStatus(exchange))],
+    ['/ui/ping', get((exchange) => void handlePing(node, exchange))],
     ['/ui/past', get((exchange) => void cluster.handleLastHour(exchange))],
     ['/ui/history', get((exchange) => void cluster.handleHistory(exchange))],
     ['/ui/times', get((exchange) => void handleTimes(node, exchange))],
@@ -85,6 +89,19 @@ export function createUiPages({ node, channels, streams, siblings, faults }: UiS
     channels.close();
   };
   return { pages, close };
+}
+
+/** How long a ping waits for the node. The web UI waits longer for the gateway. */
+const PING_TIMEOUT_MS = 1_000;
+
+/** Responds with whether the node has a leader. Like `/health`, it needs no login. */
+function handlePing(node: NodeClient, exchange: Exchange): Promise<void> {
+  return respondJson(exchange, async () => {
+    const status = await node
+      .requestLocal({ type: FrameType.Status }, PING_TIMEOUT_MS)
+      .catch(() => undefined);
+    return { hasLeader: status !== undefined && status.leader !== NO_NODE };
+  });
 }
 
 /** Redirects browsers to the web UI. Other clients get a 404, as from etcd. */

@@ -14,6 +14,7 @@ import {
 } from '../../../include/clients.ts';
 import { type Columns, clientTables, LOAD_LISTS } from '../../base/client-tables.ts';
 import { parseDuration } from '../../base/quantities.ts';
+import { ActionButton } from '../action-controls.tsx';
 import { fromBase64, getJson, putJson, toBase64 } from '../api-client.ts';
 import { ConfirmButton } from '../confirm-button.tsx';
 import { ErrorAlert } from '../error-alert.tsx';
@@ -24,7 +25,6 @@ import { nodeName, readClusterView } from '../member-names.ts';
 import { navigate, route } from '../navigation.ts';
 import { usePolled } from '../polled.ts';
 import { linkTo } from '../route.ts';
-import { useAction } from '../use-action.ts';
 
 const POLL_MS = 2_000;
 
@@ -42,7 +42,6 @@ const TABLES = clientTables<string>({
 });
 
 type Target = Pick<ClientControlRequest, 'by' | 'name'>;
-type Control = (action: ClientControlRequest['action'], target: Target, duration?: string) => void;
 
 function readReport(): Promise<ClientsReport<string>> {
   const query = new URLSearchParams(route.value.query);
@@ -63,28 +62,31 @@ function readBlockSeconds(text: string): number {
   throw new Error(`Cannot block for ${JSON.stringify(text)}: expected ${expected}.`);
 }
 
+async function control(
+  action: ClientControlRequest['action'],
+  target: Target,
+  duration?: string,
+): Promise<void> {
+  const seconds = duration === undefined ? 0 : readBlockSeconds(duration);
+  const query = new URLSearchParams({ action, ...target, seconds: String(seconds) });
+  const { missing } = await putJson<ClientControlResult>(`callers?${query}`);
+  if (missing.length > 0) throw new Error(`${describeMissing(missing)} Repeat this later.`);
+}
+
 export function Activity() {
   usePolled(NAMES_POLL_MS, readClusterView);
   const polled = usePolled(POLL_MS, readReport);
-  const { attempt, errorMessage } = useAction(polled.refresh);
   const report = polled.value.value;
   useEffect(() => {
     if (report !== undefined) void polled.refresh();
   }, [route.value]);
-  const control: Control = (action, target, duration) =>
-    void attempt(async () => {
-      const seconds = duration === undefined ? 0 : readBlockSeconds(duration);
-      const query = new URLSearchParams({ action, ...target, seconds: String(seconds) });
-      const { missing } = await putJson<ClientControlResult>(`callers?${query}`);
-      if (missing.length > 0) throw new Error(`${describeMissing(missing)} Repeat this later.`);
-    });
-  const error = errorMessage.value || polled.errorMessage.value;
+  const error = polled.errorMessage.value;
   return (
     <>
       <p class="quiet">All members, estimated over the last {LOAD_WINDOW_SECONDS} seconds.</p>
       <Filter />
       <ErrorAlert text={error || describeMissing(report?.missing ?? [])} />
-      {report !== undefined && <Lists report={report} control={control} />}
+      {report !== undefined && <Lists report={report} />}
     </>
   );
 }
@@ -131,7 +133,7 @@ function targetOf({ user, address }: ClientName): Target {
   return user === '' ? { by: 'address', name: address } : { by: 'user', name: user };
 }
 
-function Lists({ report, control }: { report: ClientsReport<string>; control: Control }) {
+function Lists({ report }: { report: ClientsReport<string> }) {
   const duration = useSignal('10m');
   const disconnect = (target: Target) => (
     <ConfirmButton
@@ -152,9 +154,7 @@ function Lists({ report, control }: { report: ClientsReport<string>; control: Co
     );
   };
   const unblock = (row: ClientName) => (
-    <button type="button" onClick={() => control('unblock', targetOf(row))}>
-      Unblock
-    </button>
+    <ActionButton onPress={() => control('unblock', targetOf(row))}>Unblock</ActionButton>
   );
   const setDuration = (event: Event): void => {
     duration.value = (event.target as HTMLInputElement).value.trim();

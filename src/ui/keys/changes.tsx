@@ -26,6 +26,7 @@ export function Changes({ range, from, onOpen }: ChangesProps) {
   const shown = useSignal<readonly Line[]>([]);
   const count = useSignal(0);
   const errorMessage = useSignal('');
+  const gap = useSignal('');
   useEffect(() => {
     const leaving = new AbortController();
     let waiting: Line[] = [];
@@ -42,11 +43,14 @@ export function Changes({ range, from, onOpen }: ChangesProps) {
     const reportError = (reason: string): void => {
       errorMessage.value = reason;
     };
+    const onCompacted = async (oldestRevision: string): Promise<string> => {
+      gap.value = ` Changes before revision ${oldestRevision} were compacted, and may be missing.`;
+      return oldestRevision;
+    };
     keepWatching(
       { ...range, start_revision: String(from) },
-      onEvents,
+      { onEvents, onStatus: reportError, onCompacted },
       leaving.signal,
-      reportError,
     ).catch((cause: Error) => reportError(cause.message));
     return () => leaving.abort();
   }, []);
@@ -54,6 +58,7 @@ export function Changes({ range, from, onOpen }: ChangesProps) {
     <>
       <p class="quiet" role="status">
         {count.value === 0 ? 'No changes yet.' : `${showNumber(count.value)} changes.`}
+        {gap.value}
       </p>
       <ErrorAlert text={errorMessage.value} />
       <ol class="changes">

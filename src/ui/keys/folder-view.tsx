@@ -7,7 +7,8 @@ import { ConfirmButton } from '../confirm-button.tsx';
 import { ErrorAlert } from '../error-alert.tsx';
 import { showNumber } from '../format.ts';
 import { showKey } from '../key-text.ts';
-import { useAction } from '../use-action.ts';
+import { recoveryCount } from '../node-state.ts';
+import { usePolled } from '../polled.ts';
 import { Changes } from './changes.tsx';
 import { type KeyRange, rangeOf } from './folder.ts';
 import { KeyTable } from './key-table.tsx';
@@ -24,11 +25,6 @@ const POLL_MS = 3_000;
 /** Number of keys named in the delete confirmation. */
 const NAMED_MAX = 5;
 
-/**
- * Up to this many keys, a deletion fails if any was written meanwhile. The check reads each key.
- */
-const GUARDED_MAX = 10_000;
-
 /** A summary of the keys under a prefix. */
 type PrefixSummary = {
   readonly revision: number;
@@ -44,26 +40,31 @@ type FolderViewProps = {
   readonly hasTable: boolean;
   readonly onOpen: (key: Uint8Array) => void;
   readonly onOpenFolder: (prefix: Uint8Array) => void;
-  /** Called after this view deletes keys. */
+  /** Called after this view deletes keys, or finds that they have changed. */
   readonly onChanged: () => void;
 };
 
 export function FolderView(props: FolderViewProps) {
   const { listing, hasTable, onOpen, onOpenFolder, onChanged } = props;
   const { prefix } = listing;
+  /** The keys that the user sees. A deletion fails if any was written since they were read. */
   const summary = useSignal<PrefixSummary | undefined>(undefined);
   const isFollowed = useSignal(false);
   const range = rangeOf(prefix);
-  const { attempt, errorMessage } = useAction(async () => {
-    summary.value = await readSummary(prefix);
-  });
-  const now = summary.value;
-  useEffect(() => void attempt(async () => {}), []);
+  const errorMessage = useSignal('');
+  const load = async (): Promise<void> => {
+    try {
+      summary.value = await readSummary(prefix);
+      errorMessage.value = '';
+    } catch (cause) {
+      errorMessage.value = (cause as Error).message;
+    }
+  };
   useEffect(() => {
-    if (now?.recipe === undefined) return;
-    const timer = setTimeout(() => void attempt(async () => {}), POLL_MS);
-    return () => clearTimeout(timer);
-  }, [now]);
+    // A reload must not change the keys under an open confirmation.
+    if (summary.value === undefined || errorMessage.value !== '') void load();
+  }, [recoveryCount.value]);
+  const now = summary.value;
   if (now === undefined) return <ErrorAlert text={errorMessage.value} />;
   const isAll = prefix.length === 0;
   return (
@@ -71,7 +72,7 @@ export function FolderView(props: FolderViewProps) {
       <h1>{isAll ? 'All keys' : `${showKey(prefix)}…`}</h1>
       <p class="quiet">{now.count === 1 ? 'One key.' : `${showNumber(now.count)} keys.`}</p>
       <ErrorAlert text={errorMessage.value} />
-      {now.recipe !== undefined && <RecipeView recipe={now.recipe} onOpen={onOpen} />}
+      {now.recipe !== undefined && <LiveRecipe prefix={prefix} first={now} onOpen={onOpen} />}
       {isAll && <LockList onOpenFolder={onOpenFolder} />}
       <p class="row">
         <button
@@ -88,14 +89,18 @@ export function FolderView(props: FolderViewProps) {
             isDestructive
             label="Delete all"
             effect={describeDeletion(now)}
-            onConfirm={() =>
-              void attempt(() => deleteAll(range, now)).then((isDone) => isDone && onChanged())
-            }
+            onConfirm={() => deleteAll(range, now).finally(() => load().then(onChanged))}
           />
         )}
       </p>
       {isFollowed.value && <Changes range={range} from={now.revision + 1} onOpen={onOpen} />}
-      {now.count > 0 && <KeyTable listing={listing} isShown={hasTable} />}
+      {now.count > 0 && (
+        <KeyTable
+          key={`${now.revision} ${recoveryCount.value}`}
+          listing={listing}
+          isShown={hasTable}
+        />
+      )}
     </article>
   );
 }
@@ -118,15 +123,31 @@ function describeDeletion({ keys, count }: PrefixSummary): string {
   return `These keys will be deleted: ${names.join(', ')}${rest}.`;
 }
 
-async function deleteAll(range: KeyRange, { revision, count }: PrefixSummary): Promise<void> {
-  const isGuarded = count <= GUARDED_MAX;
+async function deleteAll(range: KeyRange, { revision }: PrefixSummary): Promise<void> {
   const compare = { ...range, target: 'MOD', result: 'LESS', mod_revision: revision + 1 };
   const { succeeded = false } = await callGateway<{ succeeded?: boolean }>('kv/txn', {
-    compare: isGuarded ? [compare] : [],
+    compare: [compare],
     success: [{ request_delete_range: range }],
   });
   if (!succeeded)
     throw new Error('Nothing was deleted: keys under this prefix have changed. Review and retry.');
+}
+
+type LiveRecipeProps = Pick<FolderViewProps, 'onOpen'> & {
+  readonly prefix: Uint8Array;
+  /** Shown until the first poll returns. */
+  readonly first: PrefixSummary;
+};
+
+function LiveRecipe({ prefix, first, onOpen }: LiveRecipeProps) {
+  const { value, errorMessage } = usePolled(POLL_MS, () => readSummary(prefix));
+  const { recipe } = value.value ?? first;
+  return (
+    <>
+      <ErrorAlert text={errorMessage.value} />
+      {recipe !== undefined && <RecipeView recipe={recipe} onOpen={onOpen} />}
+    </>
+  );
 }
 
 /** Shows the state of a queue, barrier, lock or election. */

@@ -1,6 +1,7 @@
 /** A key's history, with a diff for each change and a button to restore that version. */
 
 import { useMemo } from 'preact/hooks';
+import { ActionButton } from '../action-controls.tsx';
 import { fromBase64, type Pair } from '../api-client.ts';
 import { showDateTime } from '../format.ts';
 import { DiffView } from './diff-view.tsx';
@@ -13,7 +14,7 @@ type HistoryProps = {
   readonly changes: readonly Change[];
   /** The key's current pair; undefined if it does not exist. */
   readonly newest: Pair | undefined;
-  readonly onRestore: (pair: Pair) => void;
+  readonly onRestore: (pair: Pair) => Promise<void>;
 };
 
 export function History({ changes, newest, onRestore }: HistoryProps) {
@@ -33,9 +34,7 @@ export function History({ changes, newest, onRestore }: HistoryProps) {
                 {timeMs !== undefined && `, ${showDateTime(timeMs)}`}
               </span>
               {pair !== undefined && pair.mod_revision !== newest?.mod_revision && (
-                <button type="button" onClick={() => onRestore(pair)}>
-                  Restore
-                </button>
+                <ActionButton onPress={() => onRestore(pair)}>Restore</ActionButton>
               )}
             </p>
             {pair !== undefined && <Changed from={changes[slot + 1]?.pair} to={pair} />}

@@ -5,7 +5,7 @@
 
 import { signal } from '@preact/signals';
 import { callGateway, fromBase64, type Pair, type RangeResponse, toBase64 } from '../api-client.ts';
-import { keepWatching } from '../watch.ts';
+import { keepWatching, type WatchEvent } from '../watch.ts';
 import type { Draft } from './draft.ts';
 import { type Change, readHistory } from './history.ts';
 
@@ -16,7 +16,7 @@ export class KeyModel {
   readonly newest = signal<Pair | undefined>(undefined);
   /** The key's history, newest first; undefined until it is requested. */
   readonly history = signal<readonly Change[] | undefined>(undefined);
-  /** The last error; empty if none. */
+  /** Why the key cannot be read or watched; empty if it can. */
   readonly errorMessage = signal('');
   /** Counts the values that have replaced the editor's text. A save does not replace it. */
   readonly replacedCount = signal(0);
@@ -31,22 +31,21 @@ export class KeyModel {
   }
 
   /** Loads the key and watches it until `leaving` aborts. */
-  open(leaving: AbortSignal): Promise<boolean> {
-    return this.#attempt(async () => {
-      const { kvs = [], header } = await this.#read();
-      [this.shown.value, this.newest.value] = [kvs[0], kvs[0]];
-      if (kvs.length === 0) await this.#loadHistory();
-      await keepWatching(
-        { key: this.#key, start_revision: String(Number(header.revision ?? 0) + 1) },
-        (events) => {
-          for (const { type, kv } of events) this.#update(type === undefined ? kv : undefined);
-        },
-        leaving,
-        (reason) => {
-          this.errorMessage.value = reason;
-        },
-      );
-    }, leaving);
+  async open(leaving: AbortSignal): Promise<void> {
+    const onStatus = (message: string): void => {
+      this.errorMessage.value = message;
+    };
+    const onEvents = (events: readonly WatchEvent[]): void => {
+      for (const { type, kv } of events) this.#update(type === undefined ? kv : undefined);
+    };
+    try {
+      const start_revision = await this.#reload();
+      if (this.shown.value === undefined) await this.loadHistory();
+      const watcher = { onEvents, onStatus, onCompacted: () => this.#reload() };
+      await keepWatching({ key: this.#key, start_revision }, watcher, leaving);
+    } catch (cause) {
+      if (!leaving.aborted) onStatus((cause as Error).message);
+    }
   }
 
   /** Records the unsaved edit. While there is one, other writes are not shown until `catchUp`. */
@@ -55,55 +54,50 @@ export class KeyModel {
   }
 
   /** Saves the unsaved edit over the newest revision. */
-  async overwrite(): Promise<boolean> {
-    if (this.#draft === undefined) return false;
+  async overwrite(): Promise<void> {
+    if (this.#draft === undefined) return;
     return this.#save(this.newest.value?.mod_revision ?? '0', this.#draft.bytes());
   }
 
   /** Shows the key's current pair. */
   catchUp(): void {
-    this.errorMessage.value = '';
     this.#replace(this.newest.value);
   }
 
   /** Loads the key's history. */
-  loadHistory(): Promise<boolean> {
-    return this.#attempt(() => this.#loadHistory());
+  async loadHistory(): Promise<void> {
+    this.history.value = await readHistory(this.#key);
   }
 
   /** Writes a value if the key still has the displayed revision. */
-  save(value: Uint8Array): Promise<boolean> {
+  save(value: Uint8Array): Promise<void> {
     const revision = this.newest.value === undefined ? '0' : this.shown.value?.mod_revision;
     return this.#save(revision ?? '0', value);
   }
 
   /** Restores an earlier value, regardless of which revision is displayed. */
-  restore(pair: Pair): Promise<boolean> {
-    return this.#attempt(async () => {
-      this.#replace(await this.#put(this.newest.value?.mod_revision ?? '0', valueBytes(pair)));
-    });
+  async restore(pair: Pair): Promise<void> {
+    this.#replace(await this.#put(this.newest.value?.mod_revision ?? '0', valueBytes(pair)));
   }
 
   /** Deletes the key if it still has the displayed revision. */
-  remove(): Promise<boolean> {
+  async remove(): Promise<void> {
     const revision = this.shown.value?.mod_revision ?? '0';
     const deletion = { request_delete_range: { key: this.#key } };
-    return this.#attempt(async () => {
-      await write(this.#key, revision, deletion);
-      this.#update(undefined);
-    });
+    await write(this.#key, revision, deletion);
+    this.#update(undefined);
   }
 
   /** Saves the editor's text. The user may go on typing meanwhile. */
-  async #save(revision: string, value: Uint8Array): Promise<boolean> {
+  async #save(revision: string, value: Uint8Array): Promise<void> {
     this.savingCount.value += 1;
-    const isDone = await this.#attempt(async () => {
+    try {
       const pair = await this.#put(revision, value);
       // Any other value is a later write of another client, which the view reports as such.
       if (pair !== undefined && (pair.value ?? '') === toBase64(value)) this.shown.value = pair;
-    });
-    this.savingCount.value -= 1;
-    return isDone;
+    } finally {
+      this.savingCount.value -= 1;
+    }
   }
 
   /** Writes a value, and returns the newest pair. */
@@ -120,8 +114,8 @@ export class KeyModel {
   /** Shows a pair, and drops the unsaved edit. */
   #replace(pair: Pair | undefined): void {
     this.#draft = undefined;
+    if (this.shown.value !== undefined) this.replacedCount.value += 1;
     this.shown.value = pair;
-    this.replacedCount.value += 1;
   }
 
   #update(pair: Pair | undefined): void {
@@ -129,27 +123,22 @@ export class KeyModel {
     this.newest.value = pair;
     const isEditing = this.#draft !== undefined || this.savingCount.value > 0;
     if (pair !== undefined && !isEditing) this.#replace(pair);
-    if (this.history.value !== undefined) void this.loadHistory();
+    if (this.history.value === undefined) return;
+    // The History button returns, and reports the error if it persists.
+    this.loadHistory().catch(() => {
+      this.history.value = undefined;
+    });
   }
 
-  async #loadHistory(): Promise<void> {
-    this.history.value = await readHistory(this.#key);
+  /** Reads the key, and returns the revision from which to watch it. */
+  async #reload(): Promise<string> {
+    const { kvs = [], header } = await this.#read();
+    this.#update(kvs[0]);
+    return String(Number(header.revision ?? 0) + 1);
   }
 
   #read(): Promise<RangeResponse> {
     return callGateway<RangeResponse>('kv/range', { key: this.#key });
-  }
-
-  /** Runs an action, records any error, and resolves to true on success. */
-  async #attempt(run: () => Promise<void>, leaving?: AbortSignal): Promise<boolean> {
-    this.errorMessage.value = '';
-    try {
-      await run();
-      return true;
-    } catch (cause) {
-      if (leaving?.aborted !== true) this.errorMessage.value = (cause as Error).message;
-      return false;
-    }
   }
 }
 

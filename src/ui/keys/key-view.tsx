@@ -2,11 +2,13 @@
 
 import { useSignal } from '@preact/signals';
 import { useEffect, useMemo, useRef } from 'preact/hooks';
+import { ActionButton } from '../action-controls.tsx';
 import type { Pair } from '../api-client.ts';
 import { ConfirmButton } from '../confirm-button.tsx';
 import { ErrorAlert } from '../error-alert.tsx';
 import { readKey, showKey } from '../key-text.ts';
 import { hasUnsavedEdits, mayDiscardEdits } from '../navigation.ts';
+import { recoveryCount } from '../node-state.ts';
 import { DiffView } from './diff-view.tsx';
 import { History } from './history-view.tsx';
 import { create, KeyModel, valueBytes } from './key-model.ts';
@@ -29,18 +31,16 @@ export function KeyView({ path, onChanged }: KeyViewProps) {
   useEffect(() => {
     const leaving = new AbortController();
     void model.open(leaving.signal);
-    heading.current?.focus();
     return () => leaving.abort();
-  }, []);
+  }, [recoveryCount.value]);
+  useEffect(() => heading.current?.focus(), []);
   const shown = model.shown.value;
   const newest = model.newest.value;
   const history = model.history.value;
   // During a save, the newest pair may be that very write.
   const isStale = newest !== shown && model.savingCount.value === 0;
   const isUnknown = shown === undefined && history?.length === 0;
-  const notifyIfDone = async (step: Promise<boolean>): Promise<void> => {
-    if (await step) onChanged();
-  };
+  const notifyIfDone = (step: Promise<void>): Promise<void> => step.then(onChanged);
   return (
     <article>
       <h1 ref={heading} tabIndex={-1}>
@@ -56,22 +56,20 @@ export function KeyView({ path, onChanged }: KeyViewProps) {
           shown={shown}
           newest={newest}
           onShow={() => model.catchUp()}
-          onOverwrite={() => void notifyIfDone(model.overwrite())}
+          onOverwrite={() => notifyIfDone(model.overwrite())}
         />
       )}
       <ShownValue model={model} name={showKey(path)} onSaving={notifyIfDone} />
       <p class="row">
         {history === undefined && (
-          <button type="button" onClick={() => void model.loadHistory()}>
-            History
-          </button>
+          <ActionButton onPress={() => model.loadHistory()}>History</ActionButton>
         )}
         {newest !== undefined && (
           <ConfirmButton
             isDestructive
             label="Delete"
             effect="You can restore the key from its history until that history is compacted."
-            onConfirm={() => void notifyIfDone(model.remove())}
+            onConfirm={() => notifyIfDone(model.remove())}
           />
         )}
       </p>
@@ -79,7 +77,9 @@ export function KeyView({ path, onChanged }: KeyViewProps) {
         <History
           changes={history}
           newest={newest}
-          onRestore={(pair) => mayDiscardEdits() && void notifyIfDone(model.restore(pair))}
+          onRestore={async (pair) => {
+            if (mayDiscardEdits()) await notifyIfDone(model.restore(pair));
+          }}
         />
       )}
     </article>
@@ -89,7 +89,7 @@ export function KeyView({ path, onChanged }: KeyViewProps) {
 type ShownValueProps = {
   readonly model: KeyModel;
   readonly name: string;
-  readonly onSaving: (step: Promise<boolean>) => void;
+  readonly onSaving: (step: Promise<void>) => Promise<void>;
 };
 
 /** Renders the displayed pair's value. Its editor outlasts a save. */
@@ -119,7 +119,7 @@ type StaleWarningProps = {
   readonly shown: Pair;
   readonly newest: Pair;
   readonly onShow: () => void;
-  readonly onOverwrite: () => void;
+  readonly onOverwrite: () => Promise<void>;
 };
 
 /** Warns that another client wrote the key during an edit, and shows what it changed. */
@@ -135,9 +135,9 @@ function StaleWarning({ shown, newest, onShow, onOverwrite }: StaleWarningProps)
           {isEdited ? 'Discard my changes' : 'Show latest'}
         </button>
         {isEdited && (
-          <button type="button" class="danger" onClick={onOverwrite}>
+          <ActionButton class="danger" onPress={onOverwrite}>
             Overwrite with my changes
-          </button>
+          </ActionButton>
         )}
       </p>
     </div>
@@ -160,7 +160,6 @@ type NewKeyProps = { readonly prefix: Uint8Array; readonly onDone: (key: Uint8Ar
 /** Renders the form that creates a key. */
 export function NewKey({ prefix, onDone }: NewKeyProps) {
   const name = useSignal(showKey(prefix));
-  const error = useSignal('');
   return (
     <article>
       <h1>New key</h1>
@@ -181,17 +180,12 @@ export function NewKey({ prefix, onDone }: NewKeyProps) {
         onSave={async (value, { text }) => {
           const sent = text.value;
           const path = readKey(name.value);
-          try {
-            await create(path, value);
-            if (text.value !== sent) typedAhead = { name: showKey(path), text: text.value };
-            hasUnsavedEdits.value = false;
-            onDone(path);
-          } catch (cause) {
-            error.value = (cause as Error).message;
-          }
+          await create(path, value);
+          if (text.value !== sent) typedAhead = { name: showKey(path), text: text.value };
+          hasUnsavedEdits.value = false;
+          onDone(path);
         }}
       />
-      <ErrorAlert text={error.value} />
     </article>
   );
 }

@@ -7,14 +7,18 @@ import './keys.css';
 import { signal, useSignal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
 import { toBase64 } from '../api-client.ts';
+import { ErrorAlert } from '../error-alert.tsx';
 import { readKey, showKey } from '../key-text.ts';
 import { navigate, route } from '../navigation.ts';
+import { hasLeader } from '../node-state.ts';
 import { parentOf } from './folder.ts';
 import { FolderView } from './folder-view.tsx';
 import { KeyView, NewKey } from './key-view.tsx';
 import { folderLink, keyLink, newKeyLink, type Open, readKeysRoute, v2Link } from './links.ts';
 import { Tree } from './tree.tsx';
 import { V2File, V2Tree } from './v2-tree.tsx';
+
+const NO_LEADER = 'The node has no leader, so the keys shown may be stale.';
 
 const ALL: Uint8Array = new Uint8Array(0);
 
@@ -80,6 +84,7 @@ export function Keys() {
     <main class="keys">
       <div>
         <Find onFind={(text) => onFind(readKey(text))} onNew={() => go(newKeyLink(folder))} />
+        <ErrorAlert text={hasLeader.value ? '' : NO_LEADER} />
         {isSingleColumn && (!isFolder || path.length > 0) && (
           <ParentLink
             key={bytes === undefined ? kind : toBase64(bytes)}

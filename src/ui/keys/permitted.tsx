@@ -2,8 +2,9 @@
 
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
-import { fromBase64, user } from '../api-client.ts';
+import { fromBase64 } from '../api-client.ts';
 import { compare, prefixEnd, showKey } from '../key-text.ts';
+import { user } from '../login.ts';
 import { readRole, readUser } from '../users.tsx';
 
 /** A prefix, a single key, or a range, which the tree cannot show. */
@@ -22,7 +23,7 @@ export function Permitted({ onOpen, onFind }: PermittedProps) {
   const ranges = useSignal<readonly ReadableRange[]>([]);
   useEffect(() => {
     // If this request is rejected too, the user already sees the earlier error.
-    readRanges(user.value).then(
+    readRanges(user).then(
       (found) => {
         ranges.value = found;
       },

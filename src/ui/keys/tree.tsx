@@ -5,6 +5,7 @@ import { useEffect, useRef } from 'preact/hooks';
 import { toBase64 } from '../api-client.ts';
 import { ErrorAlert } from '../error-alert.tsx';
 import { compare, startsWith } from '../key-text.ts';
+import { recoveryCount } from '../node-state.ts';
 import { type Entry, readFolder, relativeName } from './folder.ts';
 import { Permitted } from './permitted.tsx';
 
@@ -43,7 +44,7 @@ export function Tree(props: TreeProps) {
   };
   useEffect(() => {
     void refresh([], prefix, Math.max(ENTRIES, entries.value?.length ?? 0));
-  }, [edition]);
+  }, [edition, recoveryCount.value]);
   if (entries.value === undefined) {
     // The view beside the tree shows why not all keys are readable.
     const isRoot = prefix.length === 0 && error.value !== '';

@@ -4,10 +4,8 @@ import { useSignal } from '@preact/signals';
 import { useEffect, useMemo } from 'preact/hooks';
 import { fromText, getJson, sendDelete, sendPut } from '../api-client.ts';
 import { ConfirmButton } from '../confirm-button.tsx';
-import { ErrorAlert } from '../error-alert.tsx';
 import { escapeHidden, showName } from '../key-text.ts';
 import { hasUnsavedEdits } from '../navigation.ts';
-import { useAction } from '../use-action.ts';
 import { Value } from './value.tsx';
 
 /** A v2 file or directory. */
@@ -82,7 +80,6 @@ function Item({ node: { key = '', dir }, path, onOpen }: V2TreeProps & { node: V
 /** Shows and edits a v2 file. */
 export function V2File({ path }: { path: string }) {
   const node = useSignal<V2Node | undefined>(undefined);
-  const { attempt, errorMessage } = useAction(async () => {});
   const loadedCount = useSignal(0);
   const load = async (): Promise<void> => {
     const found = await readNode(path).catch(() => undefined);
@@ -107,7 +104,6 @@ export function V2File({ path }: { path: string }) {
   return (
     <article>
       <h1>{showName(path)}</h1>
-      <ErrorAlert text={errorMessage.value} />
       {node.value === undefined ? (
         <p class="quiet">Key not found.</p>
       ) : (
@@ -122,20 +118,14 @@ export function V2File({ path }: { path: string }) {
               <pre>{escapeHidden(value)}</pre>
             </>
           ) : (
-            <Value
-              key={loadedCount.value}
-              name={path}
-              bytes={stored}
-              action="Save"
-              onSave={(bytes) => void attempt(() => save(bytes))}
-            />
+            <Value key={loadedCount.value} name={path} bytes={stored} action="Save" onSave={save} />
           )}
           <p class="row">
             <ConfirmButton
               isDestructive
               label="Delete"
               effect="v2 keys have no history, so this cannot be undone."
-              onConfirm={() => void attempt(() => remove().finally(load))}
+              onConfirm={() => remove().finally(load)}
             />
           </p>
         </>

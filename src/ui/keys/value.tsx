@@ -2,6 +2,7 @@
 
 import { useSignal } from '@preact/signals';
 import { useEffect, useLayoutEffect, useMemo } from 'preact/hooks';
+import { ActionButton } from '../action-controls.tsx';
 import { showBytes } from '../format.ts';
 import { escapeHidden, textOf } from '../key-text.ts';
 import { hasUnsavedEdits } from '../navigation.ts';
@@ -23,7 +24,7 @@ type ValueProps = {
   /** Unsaved text that the editor starts with. */
   readonly typed?: string | undefined;
   readonly action: string;
-  readonly onSave: (value: Uint8Array, draft: Draft) => void;
+  readonly onSave: (value: Uint8Array, draft: Draft) => Promise<void>;
   /** Called when the text starts or ceases to differ from the stored value. */
   readonly onEdit?: (draft: Draft | undefined) => void;
 };
@@ -130,13 +131,12 @@ function Edit({ draft, stored, action, onSave }: EditProps) {
           <DiffView lines={draft.diff.value} />
         </section>
       )}
-      <button
-        type="button"
+      <ActionButton
         class={problem === undefined ? 'main' : 'danger'}
-        onClick={() => onSave(draft.bytes(), draft)}
+        onPress={() => onSave(draft.bytes(), draft)}
       >
         {problem === undefined ? action : `${action} anyway`}
-      </button>
+      </ActionButton>
     </>
   );
 }

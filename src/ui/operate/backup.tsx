@@ -1,14 +1,12 @@
 /** Shows the state of backups, and downloads the file that `kvorum snapshot save` writes. */
 
-import { useSignal } from '@preact/signals';
-import { useEffect, useRef } from 'preact/hooks';
+import { signal } from '@preact/signals';
 import type { MemberLog } from '../../../include/dashboard.ts';
+import { ActionButton } from '../action-controls.tsx';
 import { ApiError, fromBase64, getJson, readLines } from '../api-client.ts';
 import { BackupStatus } from '../backup-status.tsx';
 import { showBytes } from '../format.ts';
-import { readClusterView } from '../member-names.ts';
 import { usePolled } from '../polled.ts';
-import type { Attempt } from '../use-action.ts';
 import type { SectionProps } from './cluster.ts';
 
 const POLL_MS = 3_000;
@@ -22,45 +20,34 @@ type Piece = {
   readonly error?: { readonly grpc_code: number; readonly message: string };
 };
 
-/** Download progress in bytes. */
-type Progress = { readonly done: number; readonly all: number };
+/** A download in progress. `allBytes` is 0 until the node has sent the first chunk. */
+type Progress = {
+  readonly doneBytes: number;
+  readonly allBytes: number;
+  readonly cancel: () => void;
+};
 
-export function Backups({ cluster, attempt }: SectionProps) {
-  const view = usePolled(POLL_MS, readClusterView).value.value;
+/** The download belongs to the tab, so that it continues on other pages. */
+const progress = signal<Progress | undefined>(undefined);
+
+addEventListener('beforeunload', (event) => {
+  if (progress.value !== undefined) event.preventDefault();
+});
+
+export function Backups({ cluster: { view, revision }, isStale }: SectionProps) {
   const logs = usePolled(POLL_MS, () => getJson<MemberLog[]>('log')).value.value;
   return (
     <>
       <h1>Backups</h1>
       <div class="cards">
-        {view !== undefined && <BackupStatus backup={view.backup} logs={logs} />}
-        <Download revision={cluster.revision} attempt={attempt} />
+        <BackupStatus backup={view.backup} logs={logs} isStale={isStale} />
+        <Download name={`kvorum-${revision}.db`} />
       </div>
     </>
   );
 }
 
-type DownloadProps = {
-  /** The current revision, used in the file name. */
-  readonly revision: number;
-  readonly attempt: Attempt;
-};
-
-function Download({ revision, attempt }: DownloadProps) {
-  const progress = useSignal<Progress | undefined>(undefined);
-  const leaving = useRef(new AbortController());
-  useEffect(() => () => leaving.current.abort(), []);
-  const save = async (): Promise<void> => {
-    leaving.current = new AbortController();
-    const onProgress = (done: number, all: number): void => {
-      progress.value = { done, all };
-    };
-    await attempt(async () => {
-      const file = await download(onProgress, leaving.current.signal);
-      if (file !== undefined) saveFile(file, `kvorum-${revision}.db`);
-    });
-    progress.value = undefined;
-  };
-  const now = progress.value;
+function Download({ name }: { name: string }) {
   return (
     <section class="card">
       <h2>Snapshot</h2>
@@ -69,28 +56,55 @@ function Download({ revision, attempt }: DownloadProps) {
         create a new cluster from it, run <code>kvorum snapshot restore</code>. The file has etcd's
         format, which drops quotas and rate limits.
       </p>
-      {now === undefined ? (
-        <button type="button" class="main" onClick={() => void save()}>
-          Download a backup
-        </button>
-      ) : (
-        <p class="row">
-          <progress aria-label="Backup" value={now.done} max={Math.max(now.all, 1)} />
-          {showBytes(now.done)} of about {showBytes(now.all)}
-          <button type="button" onClick={() => leaving.current.abort()}>
-            Cancel
-          </button>
-        </p>
-      )}
+      <ActionButton class="main" onPress={() => save(name)}>
+        Download a backup
+      </ActionButton>
     </section>
   );
 }
 
-/** Downloads the snapshot. Returns undefined if the download was cancelled. */
+/** Shows the download's progress, on every page. */
+export function DownloadProgress() {
+  if (progress.value === undefined) return null;
+  const { doneBytes, allBytes, cancel } = progress.value;
+  return (
+    <div class="row download" role="status">
+      {allBytes === 0 ? (
+        'The node is preparing the snapshot…'
+      ) : (
+        <>
+          Downloading the snapshot: {showBytes(doneBytes)} of about {showBytes(allBytes)}
+          <progress aria-label="Backup" value={doneBytes} max={allBytes} />
+        </>
+      )}
+      <button type="button" onClick={cancel}>
+        Cancel
+      </button>
+    </div>
+  );
+}
+
+/** Downloads the snapshot and saves it, unless the user cancels. */
+async function save(name: string): Promise<void> {
+  if (progress.value !== undefined) throw new Error('A download is already in progress.');
+  const cancelling = new AbortController();
+  const onProgress = (doneBytes: number, allBytes: number): void => {
+    progress.value = { doneBytes, allBytes, cancel: () => cancelling.abort() };
+  };
+  try {
+    saveFile(await download(onProgress, cancelling.signal), name);
+  } catch (cause) {
+    if (cancelling.signal.aborted) return;
+    throw new Error(`The snapshot was not saved. ${(cause as Error).message}`);
+  } finally {
+    progress.value = undefined;
+  }
+}
+
 async function download(
-  onProgress: (done: number, all: number) => void,
+  onProgress: (doneBytes: number, allBytes: number) => void,
   signal: AbortSignal,
-): Promise<Blob | undefined> {
+): Promise<Blob> {
   let whole = new Blob([]);
   let pieces: BlobPart[] = [];
   const keep = (): void => {
@@ -105,16 +119,10 @@ async function download(
     const piece = fromBase64(result.blob);
     done += piece.length;
     pieces.push(piece as BlobPart);
-    if (pieces.length < PIECES_MAX) return;
-    keep();
+    if (pieces.length >= PIECES_MAX) keep();
     onProgress(done, done + Number(result.remaining_bytes ?? 0));
   };
-  try {
-    await readLines('v3/maintenance/snapshot', '{}', onLine, signal);
-  } catch (cause) {
-    if (signal.aborted) return undefined;
-    throw cause;
-  }
+  await readLines('v3/maintenance/snapshot', '{}', onLine, signal);
   keep();
   return whole;
 }

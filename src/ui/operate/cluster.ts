@@ -1,14 +1,16 @@
-/** The cluster as the operations page reads it, mostly through etcd's API. */
+/** The cluster as the operations page reads it, mostly through etcd's API. It needs no quorum. */
 
+import type { ClusterView } from '../../../include/dashboard.ts';
 import { callGateway, getJson } from '../api-client.ts';
-import { memberName } from '../member-names.ts';
-import type { Attempt } from '../use-action.ts';
+import { memberName, readClusterView } from '../member-names.ts';
 
 export type Member = {
   readonly ID: string;
   readonly name?: string;
   readonly peerURLs: readonly string[];
   readonly isLearner?: boolean;
+  /** True if the member did not respond to the node that serves the page. */
+  readonly isDown?: boolean;
 };
 
 type Alarm = { readonly memberID: string; readonly alarm: string };
@@ -20,26 +22,41 @@ export type Cluster = {
   readonly revision: number;
   readonly inUseBytes: number;
   readonly alarms: readonly Alarm[];
+  /** What the members report about themselves. */
+  readonly view: ClusterView;
 };
 
+type Status = {
+  readonly header: { readonly revision?: string };
+  readonly leader?: string;
+  readonly dbSizeInUse?: string;
+  readonly errors?: readonly string[];
+};
+
+/** An alarm among the errors of a status. Unlike the list of alarms, a status needs no leader. */
+const ALARM = /memberID:(?<memberID>\d+) alarm:(?<alarm>\w+)/;
+
 export async function readCluster(): Promise<Cluster> {
-  const [list, { learners }, status, alarm] = await Promise.all([
+  const [list, { learners }, status, view] = await Promise.all([
     callGateway<{ members: Member[] }>('cluster/member/list', {}),
     getJson<{ learners: string[] }>('member'),
-    callGateway<{ leader?: string; dbSizeInUse?: string; header: { revision?: string } }>(
-      'maintenance/status',
-      {},
-    ),
-    callGateway<{ alarms?: Alarm[] }>('maintenance/alarm', {}),
+    callGateway<Status>('maintenance/status', {}),
+    readClusterView(),
   ]);
+  const down = view.members.filter(({ error }) => error !== '').map(({ memberId }) => memberId);
   return {
     members: list.members
-      .map((member) => ({ ...member, isLearner: learners.includes(member.ID) }))
+      .map((member) => ({
+        ...member,
+        isLearner: learners.includes(member.ID),
+        isDown: down.includes(member.ID),
+      }))
       .sort((a, b) => displayName(a).localeCompare(displayName(b))),
     leader: status.leader ?? '0',
     revision: Number(status.header.revision ?? 1),
     inUseBytes: Number(status.dbSizeInUse ?? 0),
-    alarms: alarm.alarms ?? [],
+    alarms: (status.errors ?? []).flatMap((text) => (ALARM.exec(text)?.groups as Alarm) ?? []),
+    view,
   };
 }
 
@@ -52,4 +69,8 @@ export function addressOf({ peerURLs }: Member): string {
 }
 
 /** The properties of a section of the operations page. */
-export type SectionProps = { readonly cluster: Cluster; readonly attempt: Attempt };
+export type SectionProps = {
+  readonly cluster: Cluster;
+  /** True if `cluster` may no longer hold. */
+  readonly isStale: boolean;
+};

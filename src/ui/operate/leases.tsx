@@ -11,7 +11,6 @@ import { keyLink } from '../keys/links.ts';
 import { LEASES_PER_PAGE, type Lease, readLeases } from '../lease-list.ts';
 import { Pager } from '../pager.tsx';
 import { usePolled } from '../polled.ts';
-import type { Attempt } from '../use-action.ts';
 
 const POLL_MS = 3_000;
 
@@ -19,13 +18,13 @@ const POLL_MS = 3_000;
 const KEYS_MAX = 5;
 const KEY_LENGTH_MAX = 100;
 
-export function Leases({ attempt }: { attempt: Attempt }) {
+export function Leases() {
   const first = useSignal(0);
   const { value, errorMessage, refresh } = usePolled(POLL_MS, () => readLeases(first.value));
   useEffect(() => {
     if (value.value !== undefined) void refresh();
   }, [first.value]);
-  const revoke = (ID: string) => attempt(() => callGateway('lease/revoke', { ID })).then(refresh);
+  const revoke = (ID: string) => callGateway('lease/revoke', { ID });
   return (
     <>
       <h1>Leases</h1>
@@ -41,7 +40,7 @@ export function Leases({ attempt }: { attempt: Attempt }) {
   );
 }
 
-function Row({ lease, onRevoke }: { lease: Lease; onRevoke: () => void }) {
+function Row({ lease, onRevoke }: { lease: Lease; onRevoke: () => Promise<unknown> }) {
   const { ID, TTL = '0', grantedTTL = '0', keys = [] } = lease;
   return (
     <li>

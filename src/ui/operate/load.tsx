@@ -2,10 +2,10 @@
 
 import { useSignal } from '@preact/signals';
 import type { LoadView } from '../../../include/dashboard.ts';
+import { ActionButton } from '../action-controls.tsx';
 import { fromBase64, getJson } from '../api-client.ts';
 import { showBytes, showNumber } from '../format.ts';
 import { showName } from '../key-text.ts';
-import type { Attempt } from '../use-action.ts';
 import { folderOf, type Part, sampleSizes, sampleWrites } from './load-sample.ts';
 
 /** The sampling results. */
@@ -16,15 +16,14 @@ type Found = {
   readonly callers: readonly Part[];
 };
 
-export function Load({ revision, attempt }: { revision: number; attempt: Attempt }) {
+export function Load({ revision }: { revision: number }) {
   const found = useSignal<Found | undefined>(undefined);
-  const refresh = (): Promise<boolean> =>
-    attempt(async () => {
-      // Read this first, because sampling the changes adds a watch of its own.
-      const view = await getJson<LoadView>('load');
-      const [sizes, writes] = await Promise.all([sampleSizes(), sampleWrites(revision)]);
-      found.value = { sizes, writes, ...partsOf(view) };
-    });
+  const refresh = async (): Promise<void> => {
+    // Read this first, because sampling the changes adds a watch of its own.
+    const view = await getJson<LoadView>('load');
+    const [sizes, writes] = await Promise.all([sampleSizes(), sampleWrites(revision)]);
+    found.value = { sizes, writes, ...partsOf(view) };
+  };
   const now = found.value;
   return (
     <>
@@ -33,9 +32,9 @@ export function Load({ revision, attempt }: { revision: number; attempt: Attempt
         Estimated from up to 2,000 recent changes, 20 values per folder and a sample of this node's
         recent requests. Each analysis costs the node a few milliseconds.
       </p>
-      <button type="button" onClick={() => void refresh()}>
+      <ActionButton onPress={refresh}>
         {now === undefined ? 'Analyze load' : 'Analyze again'}
-      </button>
+      </ActionButton>
       {now !== undefined && (
         <div class="shares">
           <Shares title="Estimated size" parts={now.sizes} show={showBytes} />

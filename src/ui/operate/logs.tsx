@@ -2,6 +2,7 @@
 
 import type { MemberLog } from '../../../include/dashboard.ts';
 import { LOG_LEVELS } from '../../../include/log.ts';
+import { ActionForm } from '../action-controls.tsx';
 import { getJson, sendPut } from '../api-client.ts';
 import { ErrorAlert } from '../error-alert.tsx';
 import { list, showMoment, showSeconds } from '../format.ts';
@@ -9,7 +10,6 @@ import { HeadedTable } from '../headed-table.tsx';
 import { escapeHidden } from '../key-text.ts';
 import { nodeName } from '../member-names.ts';
 import { usePolled } from '../polled.ts';
-import type { Attempt } from '../use-action.ts';
 
 const POLL_MS = 5_000;
 
@@ -44,8 +44,8 @@ function part(ms: string | number | undefined): string {
   return ms === undefined ? '–' : showSeconds(Number(ms) / 1_000);
 }
 
-export function Logs({ attempt }: { attempt: Attempt }) {
-  const { value, errorMessage, refresh } = usePolled(POLL_MS, () => getJson<MemberLog[]>('log'));
+export function Logs() {
+  const { value, errorMessage } = usePolled(POLL_MS, () => getJson<MemberLog[]>('log'));
   const logs = value.value;
   if (logs === undefined) return <ErrorAlert text={errorMessage.value} />;
   const levels = new Set(logs.map(({ level }) => level));
@@ -53,23 +53,21 @@ export function Logs({ attempt }: { attempt: Attempt }) {
   return (
     <>
       <h2>Log</h2>
-      <p class="row">
+      <ErrorAlert text={errorMessage.value} />
+      <ActionForm class="row" onSubmit={({ level }) => sendPut(`log?level=${level}`)}>
         <label>
-          Log level of all members:{' '}
-          <select
-            value={levels.size === 1 ? logs[0]?.level : ''}
-            onChange={({ currentTarget }) =>
-              void attempt(() => sendPut(`log?level=${currentTarget.value}`)).then(refresh)
-            }
-          >
+          Log level of all members, until they restart:{' '}
+          <select key={[...levels].join()} name="level" required>
             {levels.size > 1 && <option value="">{list([...levels])}</option>}
             {LOG_LEVELS.map((level) => (
-              <option key={level}>{level}</option>
+              <option key={level} selected={levels.size === 1 && levels.has(level)}>
+                {level}
+              </option>
             ))}
-          </select>{' '}
-          (until they restart)
+          </select>
         </label>
-      </p>
+        <button type="submit">Set level</button>
+      </ActionForm>
       <h2>Slow requests</h2>
       {slow.length === 0 ? (
         <p class="quiet">None in the members' recent logs.</p>

@@ -5,16 +5,18 @@ import { ConfirmButton } from '../confirm-button.tsx';
 import { showBytes, showNumber } from '../format.ts';
 import { displayName, type SectionProps } from './cluster.ts';
 
-export function Maintenance({ cluster, attempt }: SectionProps) {
-  const { alarms, revision, inUseBytes } = cluster;
+export function Maintenance({ cluster, isStale }: SectionProps) {
+  const { alarms, revision, inUseBytes, leader } = cluster;
+  const isKnown = !isStale && leader !== '0';
   return (
     <>
       <h1>Maintenance</h1>
       <div class="cards">
         <section class="card">
           <h2>Alarms</h2>
-          {alarms.length === 0 && <p class="health well">No active alarms.</p>}
-          <Alarms cluster={cluster} attempt={attempt} />
+          {!isKnown && <p class="health warning">The current alarms are unknown.</p>}
+          {isKnown && alarms.length === 0 && <p class="health well">No active alarms.</p>}
+          <Alarms cluster={cluster} />
         </section>
         <section class="card">
           <h2>Compaction</h2>
@@ -27,7 +29,7 @@ export function Maintenance({ cluster, attempt }: SectionProps) {
             isDestructive
             label="Compact"
             effect={`History before revision ${showNumber(revision)} will be discarded.`}
-            onConfirm={() => attempt(() => callGateway('kv/compaction', { revision }))}
+            onConfirm={() => callGateway('kv/compaction', { revision })}
           />
         </section>
       </div>
@@ -35,7 +37,7 @@ export function Maintenance({ cluster, attempt }: SectionProps) {
   );
 }
 
-function Alarms({ cluster: { alarms, members }, attempt }: SectionProps) {
+function Alarms({ cluster: { alarms, members } }: Pick<SectionProps, 'cluster'>) {
   return (
     <>
       {alarms.map(({ memberID, alarm }) => {
@@ -46,11 +48,14 @@ function Alarms({ cluster: { alarms, members }, attempt }: SectionProps) {
             <strong class="trouble">
               {alarm} alarm on {member === undefined ? memberID : displayName(member)}
             </strong>
-            <ConfirmButton
-              label="Disarm"
-              effect="The alarm will be raised again if its cause persists."
-              onConfirm={() => attempt(() => callGateway('maintenance/alarm', body))}
-            />
+            {/* The node raises and clears STALLED by itself. */}
+            {alarm !== 'STALLED' && (
+              <ConfirmButton
+                label="Disarm"
+                effect="The alarm will be raised again if its cause persists."
+                onConfirm={() => callGateway('maintenance/alarm', body)}
+              />
+            )}
           </p>
         );
       })}

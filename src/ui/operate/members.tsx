@@ -23,8 +23,8 @@ function startCommand(members: readonly Member[], address: string): string {
   return showName(`kvorum serve --join ${join.join()} --listen ${address} --data-dir DIRECTORY`);
 }
 
-export function Members({ cluster: { members, leader }, attempt }: SectionProps) {
-  const voterCount = members.filter(({ isLearner }) => isLearner !== true).length;
+export function Members({ cluster: { members, leader } }: SectionProps) {
+  const voters = members.filter(({ isLearner }) => isLearner !== true);
   return (
     <>
       <h1>Members</h1>
@@ -34,19 +34,14 @@ export function Members({ cluster: { members, leader }, attempt }: SectionProps)
             <strong class="cell">{displayName(member)}</strong>
             {hasStarted(member) && <span class="quiet cell">{showName(addressOf(member))}</span>}
             <span class={`badge ${roleOf(member, leader)}`}>{roleOf(member, leader)}</span>
+            {member.isDown === true && hasStarted(member) && <span class="badge down">down</span>}
             <span class="steps">
-              <MemberActions
-                member={member}
-                leader={leader}
-                voterCount={voterCount}
-                attempt={attempt}
-              />
+              <MemberActions member={member} leader={leader} voters={voters} />
               {members.length > 1 && hasStarted(member) && (
                 <NewMember
                   label="Replace"
                   effect={`${JOINING}. This member is then removed permanently.`}
                   replaced={member.ID}
-                  attempt={attempt}
                 />
               )}
             </span>
@@ -62,8 +57,7 @@ export function Members({ cluster: { members, leader }, attempt }: SectionProps)
       <div class="row">
         <NewMember
           label="Add a member"
-          effect={`${JOINING}. ${describeFaultTolerance(voterCount + 1)}`}
-          attempt={attempt}
+          effect={`${JOINING}. ${describeFaultTolerance([...voters, {}])}`}
         />
       </div>
       <p class="quiet">
@@ -75,9 +69,13 @@ export function Members({ cluster: { members, leader }, attempt }: SectionProps)
   );
 }
 
-function describeFaultTolerance(voterCount: number): string {
-  const tolerated = Math.floor((voterCount - 1) / 2);
-  return `Voters after this change: ${voterCount}. Failures tolerated: ${tolerated}.`;
+/** Describes how many more of these voters can fail, given those that are down already. */
+function describeFaultTolerance(voters: readonly Pick<Member, 'isDown'>[]): string {
+  const downCount = voters.filter(({ isDown }) => isDown === true).length;
+  const tolerated = Math.floor((voters.length - 1) / 2) - downCount;
+  const down = downCount === 0 ? '' : ` (${downCount} down)`;
+  const result = tolerated < 0 ? 'They have no quorum.' : `Failures tolerated: ${tolerated}.`;
+  return `Voters after this change: ${voters.length}${down}. ${result}`;
 }
 
 function roleOf({ ID, isLearner }: Member, leader: string): string {
@@ -85,16 +83,16 @@ function roleOf({ ID, isLearner }: Member, leader: string): string {
   return ID === leader ? 'leader' : 'voter';
 }
 
-type MemberActionsProps = Pick<SectionProps, 'attempt'> & {
+type MemberActionsProps = {
   readonly member: Member;
   readonly leader: string;
-  readonly voterCount: number;
+  readonly voters: readonly Member[];
 };
 
 /** Renders the actions for a member. */
-function MemberActions({ member, leader, voterCount, attempt }: MemberActionsProps) {
+function MemberActions({ member, leader, voters }: MemberActionsProps) {
   const { ID, isLearner } = member;
-  const left = voterCount - 1;
+  const left = voters.filter((voter) => voter !== member);
   const loss = isLearner === true ? '' : ` ${describeFaultTolerance(left)}`;
   return (
     <>
@@ -102,22 +100,22 @@ function MemberActions({ member, leader, voterCount, attempt }: MemberActionsPro
         <ConfirmButton
           label="Promote"
           effect="The learner will become a voter."
-          onConfirm={() => attempt(() => callGateway('cluster/member/promote', { ID }))}
+          onConfirm={() => callGateway('cluster/member/promote', { ID })}
         />
       )}
-      {isLearner !== true && ID !== leader && (
+      {isLearner !== true && ID !== leader && member.isDown !== true && (
         <ConfirmButton
           label="Make leader"
           effect="Leadership will be transferred to this member. Writes pause briefly."
-          onConfirm={() => attempt(() => sendPut(`leader?to=${ID}`))}
+          onConfirm={() => sendPut(`leader?to=${ID}`)}
         />
       )}
-      {(isLearner === true || left > 0) && (
+      {(isLearner === true || left.length > 0) && (
         <ConfirmButton
           isDestructive
           label="Remove"
           effect={`The member will stop and cannot rejoin.${loss}`}
-          onConfirm={() => attempt(() => callGateway('cluster/member/remove', { ID }))}
+          onConfirm={() => callGateway('cluster/member/remove', { ID })}
         />
       )}
     </>

@@ -1,9 +1,9 @@
 /** The form that adds or replaces a member. The new member's row then shows its start command. */
 
 import { useSignal } from '@preact/signals';
+import { ActionForm } from '../action-controls.tsx';
 import { sendPut } from '../api-client.ts';
 import { useFocus } from '../focus.ts';
-import type { Attempt } from '../use-action.ts';
 
 type NewMemberProps = {
   readonly label: string;
@@ -11,10 +11,9 @@ type NewMemberProps = {
   readonly effect: string;
   /** The etcd member ID of the member being replaced, if any. */
   readonly replaced?: string;
-  readonly attempt: Attempt;
 };
 
-export function NewMember({ label, effect, replaced, attempt }: NewMemberProps) {
+export function NewMember({ label, effect, replaced }: NewMemberProps) {
   const isConfirming = useSignal(false);
   const address = useSignal('');
   const toggle = (): void => {
@@ -30,13 +29,13 @@ export function NewMember({ label, effect, replaced, attempt }: NewMemberProps) 
     );
   }
   return (
-    <form
+    <ActionForm
       class="considered"
-      onSubmit={(event) => {
-        event.preventDefault();
+      onSubmit={async () => {
         const query = new URLSearchParams({ at: address.value });
         if (replaced !== undefined) query.set('replace', replaced);
-        void attempt(() => sendPut(`member?${query}`)).then((isDone) => isDone && toggle());
+        await sendPut(`member?${query}`);
+        isConfirming.value = false;
       }}
     >
       {effect}
@@ -59,6 +58,6 @@ export function NewMember({ label, effect, replaced, attempt }: NewMemberProps) 
           Cancel
         </button>
       </span>
-    </form>
+    </ActionForm>
   );
 }

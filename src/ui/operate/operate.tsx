@@ -3,11 +3,10 @@
 import type { ComponentChildren } from 'preact';
 import { ErrorAlert } from '../error-alert.tsx';
 import { showCount } from '../format.ts';
-import { readClusterView } from '../member-names.ts';
+import { assessHealth, UNKNOWN_HEALTH } from '../health.ts';
 import { route } from '../navigation.ts';
 import { usePolled } from '../polled.ts';
 import { Tabs } from '../tabs.tsx';
-import { useAction } from '../use-action.ts';
 import { Backups } from './backup.tsx';
 import { readCluster, type SectionProps } from './cluster.ts';
 import { Leases } from './leases.tsx';
@@ -32,33 +31,35 @@ const pathOf = (name: string): string => `operate/${name.toLowerCase()}`;
 
 export function Operate() {
   const cluster = usePolled(POLL_MS, readCluster);
-  const { attempt, errorMessage } = useAction(cluster.refresh);
   const now = cluster.value.value;
+  const isStale = cluster.isStale.value;
+  const health = isStale ? UNKNOWN_HEALTH : now && assessHealth(now.view);
   const [current, Section] =
     SECTIONS.find(([name]) => pathOf(name) === route.value.path) ?? SECTIONS[0]!;
   const tabs = SECTIONS.map(([name]) => [`#${pathOf(name)}`, name] as const);
   return (
     <main class="operate">
       <Tabs label="Operations" tabs={tabs} current={current} />
-      <ErrorAlert text={errorMessage.value || cluster.errorMessage.value} />
+      <ErrorAlert text={cluster.errorMessage.value} />
+      {health !== undefined && health.level !== 'well' && (
+        <p class={`health ${health.level}`}>{health.text}</p>
+      )}
       {now !== undefined && now.alarms.length > 0 && Section !== Maintenance && (
         <p class="health bad">
           <a href={`#${pathOf('Maintenance')}`}>{showCount(now.alarms.length, 'active alarm')}</a>
         </p>
       )}
-      {now !== undefined && <Section cluster={now} attempt={attempt} />}
+      {now !== undefined && <Section cluster={now} isStale={isStale} />}
     </main>
   );
 }
 
-function Diagnostics({ cluster, attempt }: SectionProps) {
-  // Slow requests are reported by node ID, and shown by name.
-  usePolled(POLL_MS, readClusterView);
+function Diagnostics({ cluster }: SectionProps) {
   return (
     <>
       <h1>Diagnostics</h1>
-      <Load revision={cluster.revision} attempt={attempt} />
-      <Logs attempt={attempt} />
+      <Load revision={cluster.revision} />
+      <Logs />
     </>
   );
 }

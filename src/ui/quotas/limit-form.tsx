@@ -1,12 +1,17 @@
 /** The form that sets a quota or a rate limit. */
 
+import { useSignal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
-import { sendPut, toBase64 } from '../api-client.ts';
+import type { LimitsView } from '../../../include/dashboard.ts';
+import { ActionForm } from '../action-controls.tsx';
+import { getJson, sendPut, toBase64 } from '../api-client.ts';
 import { readKey } from '../key-text.ts';
-import type { Attempt } from '../use-action.ts';
 
-/** The form's initial values, by the name of their parameter. */
-export type Draft = Readonly<Record<string, string | number | boolean>>;
+/** What the form sets: a `quota`, or a limit for a `user` or `prefix`, and for which one. */
+export type Draft = { readonly kind: string; readonly target?: string };
+
+/** A limit's levels and mode, by the name of their parameter. */
+type Levels = Readonly<Record<string, string | number | boolean>>;
 
 const QUOTA_LEVELS = {
   softKeys: 'Soft keys',
@@ -22,40 +27,65 @@ const RATE_LEVELS = {
 
 type LimitFormProps = {
   readonly draft: Draft;
-  readonly attempt: Attempt;
+  readonly view: LimitsView;
   readonly onClose: () => void;
 };
 
-export function LimitForm({ draft, attempt, onClose }: LimitFormProps) {
-  const isQuota = draft.kind === 'quota';
-  const target = useRef<HTMLInputElement>(null);
-  useEffect(() => target.current?.focus(), []);
-  const submit = async (event: SubmitEvent): Promise<void> => {
-    event.preventDefault();
-    const query = new URLSearchParams([
-      ...new FormData(event.target as HTMLFormElement),
-    ] as string[][]);
-    query.set('kind', String(draft.kind));
-    query.set('target', toBase64(readKey(target.current!.value)));
-    if (await attempt(() => sendPut(`limits?${query}`))) onClose();
+/** Returns the levels that are set for a target, as the form shows them, or none. */
+function levelsOf({ quotas, rateLimits }: LimitsView, kind: string, typed: string): Levels {
+  const target = toBase64(readKey(typed));
+  const found: Levels | undefined =
+    kind === 'quota'
+      ? quotas.find(({ prefix }) => prefix === target)
+      : rateLimits.find((limit) => limit.scope === kind && limit.target === target);
+  const names = [...Object.keys(kind === 'quota' ? QUOTA_LEVELS : RATE_LEVELS), 'isLogOnly'];
+  return Object.fromEntries(names.flatMap((name) => (found?.[name] ? [[name, found[name]]] : [])));
+}
+
+/** Saving replaces all of a target's levels, so the form shows those that it has. */
+export function LimitForm({ draft: { kind, target: given }, view, onClose }: LimitFormProps) {
+  const target = useSignal(given ?? '');
+  /** The target's levels when it was entered. A new form names no target yet. */
+  const present = useSignal(given === undefined ? {} : levelsOf(view, kind, given));
+  const typed = useSignal<Levels>({});
+  const field = useRef<HTMLInputElement>(null);
+  useEffect(() => field.current?.focus(), []);
+  const levels = { ...present.value, ...typed.value };
+  const submit = async (values: Record<string, string>): Promise<void> => {
+    const latest = levelsOf(await getJson<LimitsView>('limits'), kind, target.value);
+    if (JSON.stringify(latest) !== JSON.stringify(present.value)) {
+      present.value = latest;
+      throw new Error('Nothing was saved: other levels are set. Review them here and save again.');
+    }
+    const query = new URLSearchParams({ ...values, kind, target: toBase64(readKey(target.value)) });
+    await sendPut(`limits?${query}`);
+    onClose();
+  };
+  const type = (name: string, value: string | boolean): void => {
+    typed.value = { ...typed.value, [name]: value };
   };
   return (
-    <form class="card fields" onSubmit={submit}>
+    <ActionForm class="card fields" onSubmit={submit}>
       <label class="long">
-        {draft.kind === 'user' ? 'User' : 'Prefix (empty for all keys)'}
+        {kind === 'user' ? 'User' : 'Prefix (empty for all keys)'}
         <input
-          ref={target}
-          required={draft.kind === 'user'}
-          defaultValue={String(draft.target ?? '')}
+          ref={field}
+          required={kind === 'user'}
+          value={target.value}
+          onInput={({ currentTarget }) => {
+            target.value = currentTarget.value;
+            present.value = levelsOf(view, kind, target.value);
+          }}
         />
       </label>
-      {Object.entries(isQuota ? QUOTA_LEVELS : RATE_LEVELS).map(([name, label]) => (
+      {Object.entries(kind === 'quota' ? QUOTA_LEVELS : RATE_LEVELS).map(([name, label]) => (
         <label key={name}>
           {label}
           <input
             name={name}
             placeholder={/bytes/i.test(name) ? 'None, or 10MiB' : 'None, or 10k'}
-            defaultValue={String(draft[name] || '')}
+            value={String(levels[name] ?? '')}
+            onInput={({ currentTarget }) => type(name, currentTarget.value)}
           />
         </label>
       ))}
@@ -64,7 +94,8 @@ export function LimitForm({ draft, attempt, onClose }: LimitFormProps) {
           name="isLogOnly"
           type="checkbox"
           value="true"
-          defaultChecked={draft.isLogOnly === true}
+          checked={levels.isLogOnly === true}
+          onChange={({ currentTarget }) => type('isLogOnly', currentTarget.checked)}
         />
         Log only
       </label>
@@ -74,6 +105,6 @@ export function LimitForm({ draft, attempt, onClose }: LimitFormProps) {
       <button type="button" onClick={onClose}>
         Cancel
       </button>
-    </form>
+    </ActionForm>
   );
 }

@@ -15,7 +15,6 @@ import { showBytes, showNumber } from '../format.ts';
 import { HeadedTable } from '../headed-table.tsx';
 import { route } from '../navigation.ts';
 import { usePolled } from '../polled.ts';
-import { useAction } from '../use-action.ts';
 import { type Draft, LimitForm } from './limit-form.tsx';
 import { nameOf, PrefixName } from './prefix-name.tsx';
 import './quotas.css';
@@ -30,11 +29,10 @@ const STATES: Readonly<Record<QuotaState, readonly [style: string, text: string]
 };
 
 /** Renders the buttons of a row. `target` is base64. */
-type Actions = (kind: string, target: string, levels: Draft) => ComponentChildren;
+type Actions = (kind: string, target: string) => ComponentChildren;
 
 export function Quotas() {
   const polled = usePolled(POLL_MS, () => getJson<LimitsView>('limits'));
-  const { attempt, errorMessage } = useAction(polled.refresh);
   const linked = route.value.query.get('prefix');
   const draft = useSignal<Draft | undefined>(
     linked === null ? undefined : { kind: 'quota', target: linked },
@@ -43,34 +41,25 @@ export function Quotas() {
     draft.value = values;
   };
   const view = polled.value.value;
-  const error = <ErrorAlert text={errorMessage.value || polled.errorMessage.value} />;
+  const error = <ErrorAlert text={polled.errorMessage.value} />;
   if (view === undefined) return <main>{error}</main>;
   const isQuota = draft.value?.kind === 'quota';
-  // A link or a row names only the prefix, which may have levels. A new quota names none.
-  const known = isQuota && view.quotas.find(({ prefix }) => nameOf(prefix) === draft.value?.target);
   const form = draft.value && (
-    <LimitForm
-      key={JSON.stringify(draft.value)}
-      draft={{ ...known, ...draft.value }}
-      attempt={attempt}
-      onClose={edit()}
-    />
+    <LimitForm key={JSON.stringify(draft.value)} draft={draft.value} view={view} onClose={edit()} />
   );
   const button = (label: string, values: Draft) => (
     <button type="button" onClick={edit(values)}>
       {label}
     </button>
   );
-  const actions: Actions = (kind, target, levels) => (
+  const actions: Actions = (kind, target) => (
     <span class="steps">
-      {button('Edit', { ...levels, kind, target: nameOf(target) })}
+      {button('Edit', { kind, target: nameOf(target) })}
       <ConfirmButton
         isDestructive
         label="Delete"
         effect="The limit will be lifted."
-        onConfirm={() =>
-          attempt(() => sendDelete(`limits?${new URLSearchParams({ kind, target })}`))
-        }
+        onConfirm={() => sendDelete(`limits?${new URLSearchParams({ kind, target })}`)}
       />
     </span>
   );
@@ -109,7 +98,7 @@ function QuotaTable({ quotas, actions }: { quotas: readonly QuotaView[]; actions
           <Amount quota={quota} unit="Bytes" />
           <td>{showNumber(quota.exceededCount)}</td>
           <td>{modeOf(quota)}</td>
-          <td>{actions('quota', quota.prefix, {})}</td>
+          <td>{actions('quota', quota.prefix)}</td>
         </tr>
       ))}
     </HeadedTable>
@@ -142,7 +131,7 @@ function LimitTable({ limits, actions }: { limits: readonly RateLimitView[]; act
           <td>{level(limit.bytesPerSecond, showBytes)}</td>
           <td>{level(limit.watchesMax)}</td>
           <td>{modeOf(limit)}</td>
-          <td>{actions(limit.scope, limit.target, limit)}</td>
+          <td>{actions(limit.scope, limit.target)}</td>
         </tr>
       ))}
     </HeadedTable>

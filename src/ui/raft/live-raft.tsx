@@ -9,6 +9,7 @@ import { ErrorAlert } from '../error-alert.tsx';
 import { showNumber } from '../format.ts';
 import { columnsOf, Logs } from '../log-drawing.tsx';
 import { nodeName, readClusterView } from '../member-names.ts';
+import { unreachableSinceMs } from '../node-state.ts';
 import { usePolled } from '../polled.ts';
 import { useAction } from '../use-action.ts';
 import { Faults } from './faults.tsx';
@@ -45,22 +46,25 @@ export function LiveRaft() {
   useEffect(() => listen(newest, errorMessage), []);
   useEffect(() => play(playing, shown), []);
   const chosen = useSignal<number | undefined>(undefined);
-  const { attempt, errorMessage: faultError } = useAction(async () => undefined);
-  const onBreak: InjectFaults = (...faults) => void attempt(() => injectFaults(...faults));
+  const { run, errorMessage: faultError } = useAction();
+  const onBreak: InjectFaults = (...faults) => void run(() => injectFaults(...faults));
   const view = shown.value;
   if (view === undefined) return <main>{<ErrorAlert text={errorMessage.value} />}</main>;
   const isNow = playing.speed.value === undefined;
+  const isReachable = unreachableSinceMs.value === undefined;
   const canInjectFaults = isNow && view.faults !== undefined;
   return (
     <main>
-      {errorMessage.value === '' || !isNow ? (
+      {(isReachable && errorMessage.value === '') || !isNow ? (
         <h1 class={leaderOf(view) ? 'health well' : 'health bad'}>{headline(view)}</h1>
       ) : (
         <h1 class="health warning">The current leader is unknown.</h1>
       )}
       <ErrorAlert
         text={
-          errorMessage.value === '' ? '' : `${errorMessage.value}. Showing the last known state.`
+          errorMessage.value === '' || !isReachable
+            ? ''
+            : `${errorMessage.value} Showing the last known state.`
         }
       />
       <div class="live">

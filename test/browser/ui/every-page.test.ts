@@ -151,6 +151,7 @@ t.test('every page of the web UI works in a browser', needsBrowser(), async (t) 
     }
     const page = await openPage(t, browser, `${address}#users`);
     await page.getByLabel('Grant u\\x0aroot a role').selectOption({ label: 'r\\xe2\\x80\\xaeab' });
+    await page.getByRole('button', { name: 'Grant role' }).click();
     await page.getByRole('button', { name: 'r\\xe2\\x80\\xaeab ×' }).waitFor();
     t.notMatch(await page.locator('main').innerText(), '\u202e');
   });
@@ -190,11 +191,11 @@ t.test('every page of the web UI works in a browser', needsBrowser(), async (t) 
     });
     const go = (name: string) => page.getByRole('link', { name }).click();
     await Promise.all([page.waitForRequest('**/ui/cluster'), go('Overview')]);
-    await go('Operate');
-    await page.getByRole('heading', { name: 'Members' }).waitFor();
+    await go('Users');
+    await page.getByRole('heading', { name: 'Roles' }).waitFor();
     left.resolve();
     // This page polls less often.
-    for (let looks = 0; looks < 2; looks += 1) await page.waitForRequest('**/member/list');
+    for (let looks = 0; looks < 2; looks += 1) await page.waitForRequest('**/auth/status');
     t.equal(askedCount, 1);
   });
 

@@ -17,7 +17,7 @@ t.test('users and roles created in the web UI can log in', needsBrowser(), async
   await page.getByLabel('Add role: name').fill('app');
   await page.getByRole('button', { name: 'Add role' }).click();
   await row('app').getByLabel('key prefix').fill('app/');
-  await row('app').getByRole('button', { name: 'Grant' }).click();
+  await row('app').getByRole('button', { name: 'Grant', exact: true }).click();
   await row('app').getByRole('button', { name: 'readwrite app/…' }).waitFor();
   const next = page.getByLabel('Add user: name');
   await page.route(
@@ -36,6 +36,11 @@ t.test('users and roles created in the web UI can log in', needsBrowser(), async
     await page.getByLabel('Add user: password').fill(`${name}'s`);
     await page.getByRole('button', { name: 'Add user' }).click();
     await page.getByLabel(`Grant ${name} a role`).selectOption(role);
+    await page
+      .getByRole('listitem')
+      .filter({ has: page.getByLabel(`Grant ${name} a role`) })
+      .getByRole('button', { name: 'Grant role' })
+      .click();
     await row(name)
       .getByRole('button', { name: `${role} ×` })
       .waitFor();
@@ -54,7 +59,7 @@ t.test('users and roles created in the web UI can log in', needsBrowser(), async
   await page.getByLabel('User').fill('root');
   await page.getByLabel('Password').fill('wrong');
   await page.keyboard.press('Enter');
-  await page.getByText('authentication failed').waitFor();
+  await page.getByText('The user name or the password is wrong.').waitFor();
   await page.getByLabel('Password').fill("root's");
   await page.keyboard.press('Enter');
   await page.getByRole('button', { name: 'a', exact: true }).click();

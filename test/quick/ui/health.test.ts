@@ -39,7 +39,12 @@ const cases: readonly (readonly [ClusterView, string, string])[] = [
     cluster({}, { alarms: ['CORRUPT'] }, AWAY),
     'bad',
     'node-1 raised CORRUPT and stopped serving. Repair is automatic; ' +
-      'check the log if the alarm persists.',
+      'check the log if the alarm persists. node-2 is unreachable.',
+  ],
+  [
+    { ...cluster(), backup: { target: 'file:///backups', error: 'disk full' } },
+    'warning',
+    'Backups are failing. Any one member can fail without an outage.',
   ],
   [
     cluster({ inUseBytes: 95, quotaBytes: 100 }),

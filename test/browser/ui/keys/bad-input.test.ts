@@ -38,7 +38,7 @@ t.test('the key browser handles unusual input and failures', needsBrowser(), asy
     t.equal((await client.get('large'))?.value.length, large.length + 1);
     await value.fill(`${large}${'y'.repeat(100_000)}`);
     await button('Save').click();
-    await page.getByText('etcdserver: request is too large').waitFor();
+    await page.getByText('The request is too large').waitFor();
     await value.fill(`${large}y`);
     await page.getByText('Unsaved changes').waitFor({ state: 'detached' });
 
@@ -67,7 +67,7 @@ t.test('the key browser handles unusual input and failures', needsBrowser(), asy
     await page.getByRole('button', { name: 'a', exact: true }).click();
     await page.getByText('version 1').waitFor();
     await cluster.kill(0);
-    await page.getByText('Cannot reach the node. The data shown may be stale.').waitFor();
+    await page.getByText('Cannot reach the node. The data shown is from').waitFor();
     await cluster.start(0);
     await client.put('a', '2');
     await page.getByText('version 2').waitFor();
@@ -84,7 +84,7 @@ t.test('the key browser handles unusual input and failures', needsBrowser(), asy
     await page.getByLabel('Password').fill(PASSWORD);
     await page.keyboard.press('Enter');
     // The user may read only some keys, and the page lists their ranges.
-    await page.getByText('permission denied').first().waitFor();
+    await page.getByText('Permission denied').first().waitFor();
     await page.getByText('a to c').waitFor();
     await page.getByLabel('Key prefix').fill('b');
     await page.keyboard.press('Enter');
@@ -92,7 +92,7 @@ t.test('the key browser handles unusual input and failures', needsBrowser(), asy
     await page.getByText('version 1').waitFor();
     // The token is lost during an edit, which must still be there after the next login.
     await page.getByLabel('Value').fill('2');
-    await page.context().clearCookies();
+    await page.context().clearCookies({ name: 'kvorum' });
     await page.getByRole('button', { name: 'Save' }).click();
     await page.getByLabel('User').fill('ann');
     await page.getByLabel('Password').fill(PASSWORD);
@@ -102,6 +102,6 @@ t.test('the key browser handles unusual input and failures', needsBrowser(), asy
     t.equal(String((await root.get('b'))?.value), '2');
 
     await root.changeAuth(revoke('ann', 'a', 'c'));
-    await page.getByRole('alert').filter({ hasText: 'permission denied' }).last().waitFor();
+    await page.getByRole('alert').filter({ hasText: 'Permission denied' }).last().waitFor();
   });
 });

@@ -46,6 +46,7 @@ t.test('each operation describes its effect and runs once confirmed', needsBrows
   await t.test('the log level changes on every member', async () => {
     await show('Diagnostics');
     await page.getByLabel('Log level of all members').selectOption('debug');
+    await page.getByRole('button', { name: 'Set level' }).click();
     const levels = async (): Promise<readonly string[]> => {
       const tails = nodes.cluster.endpoints.map((endpoint) => client.logTail({ endpoint }));
       return (await Promise.all(tails)).map(({ level }) => level);

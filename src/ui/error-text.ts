@@ -1,0 +1,41 @@
+/** Rewrites the node's errors, which are worded as in etcd, for the user of the web UI. */
+
+const UNKNOWN_RESULT = 'A change may still take effect.';
+
+const TEXTS: readonly (readonly [reason: RegExp, text: string])[] = [
+  [
+    /^invalid auth management/,
+    'While authentication is enabled, the user root must exist and keep the role root.',
+  ],
+  [/^authentication failed/, 'The user name or the password is wrong.'],
+  [/^permission denied$/, 'Permission denied: your roles do not allow this.'],
+  [/^user name already exists/, 'A user with this name already exists.'],
+  [/^role name already exists/, 'A role with this name already exists.'],
+  [/^user name not found/, 'This user no longer exists.'],
+  [/^role name not found/, 'This role no longer exists.'],
+  [/^requested lease not found/, 'This lease has already expired or been revoked.'],
+  [/^key is not provided/, 'Enter a key.'],
+  [/^request is too large/, 'The request is too large: it exceeds --max-request-bytes.'],
+  [/^required revision has been compacted/, 'This revision has already been compacted.'],
+  [
+    /^database space exceeded/,
+    'The store is full. Delete keys or compact it, and then disarm the NOSPACE alarm.',
+  ],
+  [/^no leader/, 'The cluster has no leader. Try again once a majority of its members is up.'],
+  [/^request timed out/, `The cluster did not respond in time. ${UNKNOWN_RESULT}`],
+  [/^leader changed/, `The leader changed during the request. ${UNKNOWN_RESULT}`],
+  [/^Peer URLs already exists/, 'Another member already has this address.'],
+  [/^bad leader transferee/, 'This member cannot become the leader.'],
+  [
+    /^(unhealthy cluster|re-configuration failed)/,
+    'Too few voters are up for this change. Restart or remove those that are down first.',
+  ],
+  [/^can only promote a learner member which/, 'The learner has not caught up yet.'],
+];
+
+/** Returns an error of the node as a sentence. */
+export function describeError(reason: string): string {
+  const bare = reason.trim().replace(/^((etcdserver|mvcc|auth|kvorum): )+/, '');
+  const known = TEXTS.find(([pattern]) => pattern.test(bare));
+  return known?.[1] ?? `${bare.charAt(0).toUpperCase()}${bare.slice(1).replace(/\.?$/, '.')}`;
+}
