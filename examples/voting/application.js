@@ -8,7 +8,7 @@
  *   GET  /sessions/ID/results
  *   GET  /sessions/ID/results/stream    live counts as server-sent events
  *
- * A failed request returns {error}.
+ * A failed request returns {error}, and a second vote also the {option} of the first.
  */
 
 import { readFile } from 'node:fs/promises';
@@ -93,7 +93,7 @@ export function createApplication(sessions) {
     handle(request, response).catch((error) => {
       if (response.headersSent) return response.destroy();
       const status = error instanceof HttpError ? error.status : 503;
-      sendJson(response, status, { error: error.message });
+      sendJson(response, status, { error: error.message, ...error.fields });
     });
   };
 }

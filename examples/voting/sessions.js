@@ -18,11 +18,12 @@ const SESSIONS = '/votes/sessions/';
 /** Maximum votes per transaction. Each reads two keys, and a transaction may read 128. */
 const BATCH_MAX = 50;
 
-/** A rejected request, with its HTTP status. */
+/** A rejected request, with its HTTP status and any further fields of the response. */
 export class HttpError extends Error {
-  constructor(status, message) {
+  constructor(status, message, fields = {}) {
     super(message);
     this.status = status;
+    this.fields = fields;
   }
 }
 
@@ -145,7 +146,8 @@ async function count(txn, id, { option, voter }, key) {
   const resultKey = `${SESSIONS}${id}/results/${option}`;
   const before = await txn.get(key);
   if (before !== undefined && String(before) !== option) {
-    return new HttpError(409, `${voter} has already voted for option ${before}`);
+    const fields = { option: String(before) };
+    return new HttpError(409, `${voter} has already voted for option ${before}`, fields);
   }
   const votes = await txn.get(resultKey);
   if (votes === undefined) return new HttpError(400, `option ${option} does not exist`);

@@ -6,7 +6,11 @@ const find = (id) => document.getElementById(id);
 const voter = localStorage.voter ?? crypto.randomUUID?.() ?? String(Math.random()).slice(2);
 localStorage.voter = voter;
 
-let stream;
+/** Milliseconds before a result stream that the browser has given up is opened again. */
+const RECONNECT_MS = 1_000;
+
+/** Aborted when the address changes, so that a late response cannot draw on the next page. */
+let visit = new AbortController();
 
 addEventListener('hashchange', show);
 find('more').addEventListener('click', () => addAnswer().focus());
@@ -16,17 +20,17 @@ addAnswer();
 show();
 
 function show() {
-  stream?.close();
+  visit.abort();
+  visit = new AbortController();
   find('state').value = '';
   const id = location.hash.slice(1);
   find('home').hidden = id !== '';
-  find('session').hidden = id === '';
-  if (id === '') attempt(showSessions);
-  else attempt(() => showSession(id));
+  find('session').hidden = true;
+  attempt((signal) => (id === '' ? showSessions(signal) : showSession(id, signal)));
 }
 
-async function showSessions() {
-  const { sessions } = await request('GET', '/sessions');
+async function showSessions(signal) {
+  const { sessions } = await request('/sessions', { signal });
   const items = sessions.map(({ id, title, active }) => {
     const link = make('a', { href: `#${id}`, textContent: title });
     if (!active) link.append(' ', make('small', { textContent: 'closed' }));
@@ -37,68 +41,92 @@ async function showSessions() {
   find('sessions').replaceChildren(...items);
 }
 
-async function showSession(id) {
-  const { info, options } = await request('GET', `/sessions/${id}`);
-  find('title').textContent = info.title;
-  const results = {};
+async function showSession(id, signal) {
+  const { info, options, results } = await request(`/sessions/${id}`, { signal });
   const buttons = options.map(({ id: option, text }) => {
-    const button = make('button', { type: 'button', className: 'option' });
-    const parts = [make('span', { className: 'bar' }), make('span', { textContent: text })];
-    button.append(...parts, make('b', { textContent: '0' }));
-    button.addEventListener('click', () => attempt(() => vote(id, option)));
+    const button = make('button', { type: 'button', className: 'option', value: option });
+    button.append(
+      make('span', { className: 'bar' }),
+      make('span', { textContent: text }),
+      make('b'),
+    );
+    button.addEventListener('click', () => attempt(() => vote(id, option, options).finally(draw)));
     return button;
   });
-  find('options').replaceChildren(...buttons);
-  find('close').onclick = () => attempt(() => request('POST', `/sessions/${id}/close`));
-
   const draw = () => {
+    if (signal.aborted) return;
     const total = Object.values(results).reduce((sum, votes) => sum + votes, 0);
-    for (const [index, button] of buttons.entries()) {
-      const votes = results[index + 1] ?? 0;
+    for (const button of buttons) {
+      const votes = results[button.value];
       button.querySelector('b').textContent = votes;
       button.querySelector('.bar').style.width = `${(100 * votes) / Math.max(total, 1)}%`;
-      button.setAttribute('aria-pressed', localStorage[id] === String(index + 1));
+      button.setAttribute('aria-pressed', localStorage[id] === button.value);
+      button.disabled = !info.active;
     }
     find('total').textContent = total === 1 ? '1 vote' : `${total} votes`;
+    find('close').hidden = !info.active;
+    find('closed').hidden = info.active;
   };
-  const setActive = (isActive) => {
-    for (const button of [...buttons, find('close')]) button.disabled = !isActive;
-    find('state').value = isActive ? '' : 'This vote is closed.';
+  find('title').textContent = info.title;
+  find('options').replaceChildren(...buttons);
+  find('close').onclick = () => {
+    if (!confirm(`Close "${info.title}" for everyone? It cannot be opened again.`)) return;
+    attempt(() => post(`/sessions/${id}/close`));
   };
-  setActive(info.active);
-
-  stream = new EventSource(`/sessions/${id}/results/stream`);
-  stream.addEventListener('results', ({ data }) => {
-    Object.assign(results, JSON.parse(data));
+  draw();
+  find('session').hidden = false;
+  follow(`/sessions/${id}/results/stream`, signal, (name, data) => {
+    Object.assign(name === 'info' ? info : results, data);
     draw();
   });
-  stream.addEventListener('info', ({ data }) => setActive(JSON.parse(data).active));
-  stream.addEventListener('error', () => {
-    find('state').value = 'Reconnecting…';
-  });
+}
+
+/** Delivers a stream's events until `signal` is aborted. */
+function follow(path, signal, onEvent) {
+  if (signal.aborted) return;
+  const stream = new EventSource(path);
+  const close = () => stream.close();
+  signal.addEventListener('abort', close);
+  for (const name of ['results', 'info']) {
+    stream.addEventListener(name, ({ data }) => onEvent(name, JSON.parse(data)));
+  }
   stream.addEventListener('open', () => {
     find('state').value = '';
   });
+  stream.addEventListener('error', () => {
+    find('state').value = 'Reconnecting…';
+    // A browser reconnects by itself after a lost connection, but not after a status such as 503.
+    if (stream.readyState !== EventSource.CLOSED) return;
+    signal.removeEventListener('abort', close);
+    setTimeout(follow, RECONNECT_MS, path, signal, onEvent);
+  });
 }
 
-async function vote(id, option) {
-  await request('POST', `/sessions/${id}/votes`, { option, voter });
-  localStorage[id] = option;
-  for (const [index, button] of [...find('options').children].entries()) {
-    button.setAttribute('aria-pressed', String(index + 1) === option);
+async function vote(id, option, options) {
+  try {
+    await post(`/sessions/${id}/votes`, { option, voter });
+    localStorage[id] = option;
+  } catch (error) {
+    const earlier = options.find((each) => each.id === error.option);
+    if (earlier === undefined) throw error;
+    localStorage[id] = earlier.id;
+    throw new Error(`You have already voted for "${earlier.text}".`);
   }
 }
 
-function create(event) {
+async function create(event) {
   event.preventDefault();
-  attempt(async () => {
+  // A disabled submit button also stops the Enter key from submitting the form again.
+  find('start').disabled = true;
+  await attempt(async (signal) => {
     const texts = [...find('answers').children].map(({ value }) => value.trim());
     const options = texts.filter((text) => text !== '');
     const title = new FormData(find('create')).get('title');
-    const { session_id } = await request('POST', '/sessions', { title, options });
+    const { session_id } = await post('/sessions', { title, options });
     find('create').reset();
-    location.hash = session_id;
+    if (!signal.aborted) location.hash = session_id;
   });
+  find('start').disabled = false;
 }
 
 function addAnswer() {
@@ -112,19 +140,33 @@ function addAnswer() {
   return input;
 }
 
-/** Runs an action and displays its error, if any. */
+/** Runs an action, and displays its error until the next action or page. */
 async function attempt(run) {
+  const { signal } = visit;
+  const showError = (text) => {
+    if (!signal.aborted) find('error').textContent = text;
+  };
+  showError('');
   try {
-    await run();
+    await run(signal);
+    showError(''); // An earlier action may have failed meanwhile.
   } catch (error) {
-    find('state').value = error.message;
+    showError(error.message);
   }
 }
 
-async function request(method, path, body) {
-  const response = await fetch(path, { method, body: body && JSON.stringify(body) });
+function post(path, body) {
+  return request(path, { method: 'POST', body: JSON.stringify(body) });
+}
+
+async function request(path, options) {
+  const response = await fetch(path, options).catch(() => undefined);
+  if (response === undefined || response.status >= 500) {
+    throw new Error('The service is unavailable. Try again in a moment.');
+  }
+  if (response.status === 404) throw new Error('This vote does not exist.');
   const json = await response.json();
-  if (!response.ok) throw new Error(json.error);
+  if (!response.ok) throw Object.assign(new Error(json.error), { option: json.option });
   return json;
 }
 

@@ -2,8 +2,9 @@
 
 import { get, request } from 'node:http';
 import { createInterface } from 'node:readline';
+import type { Route } from 'playwright-core';
 import t from 'tap';
-import { needsBrowser, openBrowser } from '../../support/browser.ts';
+import { needsBrowser, openBrowser, openPage } from '../../support/browser.ts';
 import { startCluster } from '../../support/cluster/processes.ts';
 import { startVoting } from '../../support/examples/start-voting.ts';
 import { answerTo } from '../../support/http-client.ts';
@@ -99,7 +100,7 @@ t.test('a session is created, voted on and closed, and stored as readable keys',
   t.strictSame((await vote({ option: '2', voter: 'ann' })).answer, { option: '2', votes: 1 });
   t.match(await vote({ option: 1, voter: 'ann' }), {
     status: 409,
-    answer: { error: 'ann has already voted for option 2' },
+    answer: { error: 'ann has already voted for option 2', option: '2' },
   });
   t.match(await vote({ option: 4, voter: 'bob' }), { status: 400 });
   t.match(await vote({ option: 1 }), { status: 400 });
@@ -182,12 +183,81 @@ t.test('the page creates a poll and shows the votes of other users', needsBrowse
   await maker.getByRole('button', { name: 'Tea' }).click();
   await voter.getByText('2 votes').waitFor();
   await voter.getByRole('button', { name: 'Tea' }).click();
-  await voter.getByText('has already voted for option 2').waitFor();
+  await voter.getByText('You have already voted for "Coffee".').waitFor();
   const width = await voter.evaluate('document.documentElement.scrollWidth');
   t.equal(width, 390, 'no horizontal overflow on a phone');
 
-  await maker.getByRole('button', { name: 'Close the vote' }).click();
+  const close = maker.getByRole('button', { name: 'Close the vote' });
+  const closings: string[] = [];
+  maker.on('request', (request) => closings.push(request.url()));
+  maker.once('dialog', (dialog) => dialog.dismiss());
+  await close.click();
+  maker.once('dialog', (dialog) => dialog.accept());
+  await close.click();
   await voter.getByText('This vote is closed.').waitFor();
   t.ok(await voter.getByRole('button', { name: 'Tea' }).isDisabled());
+  t.equal(closings.length, 1, 'only the confirmed click closes the poll');
   t.strictSame(errors, []);
+});
+
+t.test('the page copes with slow and failing responses', needsBrowser(), async (t) => {
+  const cluster = await startCluster(t, { size: 1 });
+  const url = await startVoting(t, cluster.endpoints);
+  const browser = await openBrowser(t);
+  const create = async (title: string): Promise<string> =>
+    (await ask(`${url}/sessions`, 'POST', { title, options: ['Tea', 'Coffee'] })).answer
+      .session_id!;
+  const unavailable = (route: Route) => route.fulfill({ status: 503, body: 'no upstream' });
+
+  await t.test('a double click creates one poll', async (t) => {
+    const page = await openPage(t, browser, url);
+    await page.getByLabel('Question').fill('Once');
+    await page.getByLabel('Answer 1').fill('Yes');
+    await page.getByLabel('Answer 2').fill('No');
+    const clicked = Promise.withResolvers<void>();
+    await page.route('**/sessions', (route) => clicked.promise.then(() => route.continue()));
+    await page.getByRole('button', { name: 'Start the vote' }).dblclick();
+    clicked.resolve();
+    await page.getByText('0 votes').waitFor();
+    t.match((await ask(`${url}/sessions`)).answer.sessions, { length: 1 });
+  });
+
+  await t.test('live results resume after a 503', async (t) => {
+    const id = await create('Live');
+    const page = await openPage(t, browser, url);
+    await page.route('**/stream', unavailable, { times: 1 });
+    await page.getByRole('link', { name: 'Live' }).click();
+    await page.getByText('Reconnecting…').waitFor();
+    await ask(`${url}/sessions/${id}/votes`, 'POST', { option: 2, voter: 'ann' });
+    await page.getByRole('button', { name: 'Coffee 1' }).waitFor();
+    t.equal(await page.getByText('Reconnecting…').count(), 0);
+  });
+
+  await t.test("a slow response does not appear under another poll's address", async (t) => {
+    const [slow, quick] = [await create('Slow'), await create('Quick')];
+    const page = await openPage(t, browser, `${url}/#${quick}`);
+    const heading = page.getByRole('heading', { name: 'Quick' });
+    await heading.waitFor();
+    const held = Promise.withResolvers<Route>();
+    await page.route(`**/sessions/${slow}`, held.resolve);
+    await page.goto(`${url}/#${slow}`);
+    const route = await held.promise;
+    t.notOk(await heading.isVisible(), 'the previous poll is hidden meanwhile');
+    await page.goBack();
+    await heading.waitFor();
+    await route.fulfill({ json: (await ask(`${url}/sessions/${slow}`)).answer });
+    await ask(`${url}/sessions/${quick}/votes`, 'POST', { option: 1, voter: 'ann' });
+    await page.getByRole('button', { name: 'Tea 1' }).waitFor();
+    t.ok(await heading.isVisible());
+  });
+
+  await t.test('an error goes away when the vote is counted', async (t) => {
+    const page = await openPage(t, browser, `${url}/#${await create('Retry')}`);
+    await page.route('**/votes', unavailable, { times: 1 });
+    await page.getByRole('button', { name: 'Tea' }).click();
+    await page.getByText('The service is unavailable.').waitFor();
+    await page.getByRole('button', { name: 'Tea' }).click();
+    await page.getByRole('button', { name: 'Tea 1', pressed: true }).waitFor();
+    t.equal(await page.locator('#error').textContent(), '');
+  });
 });
