@@ -11,7 +11,7 @@ export type TourStep = {
   readonly title: string;
   /** What to watch for. */
   readonly watch: string;
-  /** Returns the faults to inject, or undefined if the step cannot start yet. */
+  /** Returns the faults to inject, which may be none, or undefined if the step cannot start yet. */
   readonly begin: (view: RaftView) => readonly Fault[] | undefined;
   /** Returns true if the step is complete. @param before the view when the step started */
   readonly isComplete: (view: RaftView, before: RaftView) => boolean;
@@ -44,7 +44,7 @@ export const TOUR: readonly TourStep[] = [
   {
     title: 'The old leader rejoins',
     watch: 'It learns of the new term, becomes a follower and receives the entries it missed.',
-    begin: ({ faults }) => faults?.killed.map((member) => ({ kind: 'restart', member }) as const),
+    begin: repairsOf,
     isComplete: (view) => isLed(view) && areLogsSame(view),
   },
   {
@@ -100,7 +100,7 @@ export const TOUR: readonly TourStep[] = [
     watch:
       'The old leader sees the higher term and becomes a follower. "wow" was never ' +
       'acknowledged and is discarded. All members now have "much" and "cool".',
-    begin: mendsOf,
+    begin: repairsOf,
     isComplete: (view) =>
       isLed(view) && areLogsSame(view) && view.members.every(({ log }) => !hasKey(log, 'wow')),
   },
@@ -115,6 +115,16 @@ function sidesOf({ members }: RaftView, leader: number): [number[], number[]] {
 
 function mendsOf({ faults }: RaftView): readonly Fault[] {
   return (faults?.cut ?? []).map((between) => ({ kind: 'mend', between }));
+}
+
+/** Returns the repairs of all present faults, including those that the user has injected. */
+function repairsOf(view: RaftView): readonly Fault[] {
+  const { killed = [], frozen = [] } = view.faults ?? {};
+  return [
+    ...mendsOf(view),
+    ...frozen.map((member) => ({ kind: 'thaw', member }) as const),
+    ...killed.map((member) => ({ kind: 'restart', member }) as const),
+  ];
 }
 
 /** Returns the present state of the member that was the leader in the view `before`. */

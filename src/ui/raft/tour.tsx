@@ -41,11 +41,12 @@ export function Tour({ view }: { readonly view: RaftView }) {
     stepIndex.value = 0;
   };
   useEffect(() => {
-    const faults = isRequested.value ? (TOUR[stepIndex.value]?.begin(view) ?? []) : [];
-    if (faults.length === 0) return;
+    const faults = isRequested.value ? TOUR[stepIndex.value]?.begin(view) : undefined;
+    if (faults === undefined) return;
     isRequested.value = false;
     before.value = view;
     errorMessage.value = '';
+    if (faults.length === 0) return; // The user has already made this step's repair.
     injectFaults(...faults).catch((cause: Error) => {
       errorMessage.value = cause.message;
     });

@@ -126,6 +126,25 @@ t.test('the live Raft page runs the tour and injects faults', needsBrowser(), as
     t.pass();
   });
 
+  await t.test('a step whose repair was made by hand completes, and injects nothing', async (t) => {
+    await press('Start over');
+    for (const step of ['A leader is elected', 'The leader crashes']) {
+      await title(step).waitFor();
+      await play();
+    }
+    await title('The old leader rejoins').waitFor();
+    const [killed] = (await nextView(place)).faults!.killed;
+    const button = (name: string) => page.getByRole('button', { name, exact: true });
+    await page.getByRole('button', { name: `node-${killed}: ` }).press('Enter');
+    await button('Restart').press('Enter');
+    await button('Kill').waitFor();
+    const requests: string[] = [];
+    page.on('request', (request) => requests.push(request.url()));
+    await play();
+    await title('A write is replicated').waitFor();
+    t.notMatch(requests.join(), '/ui/faults');
+  });
+
   await t.test('past states can be replayed, without fault controls', async (t) => {
     const moment = page.getByRole('slider', { name: 'Playback position' });
     await moment.press('Home');
