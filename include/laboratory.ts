@@ -63,6 +63,8 @@ export type LabSnapshot = {
   readonly cut: readonly (readonly [NodeId, NodeId])[];
   /** The script's comment on this step. */
   readonly comment?: string;
+  /** What happens in this step of a scene, in whole sentences. */
+  readonly caption?: string;
   /** Events since the previous moment, oldest first. */
   readonly notes: readonly string[];
   /** Why the run ended; omitted while it continues. */

@@ -52,20 +52,22 @@ export function runScript(
 }
 
 function runCommand(session: Session, line: string): string[] {
-  const [name = '', ...rest] = line.split(' ');
+  const { name, args } = parseCommand(line);
   const command = COMMANDS.get(name);
   if (command === undefined) throw new Error(`no command ${name}`);
-  const shown = command(session, parseArgs(rest));
+  const shown = command(session, args);
   for (const member of session.cluster.members.values()) checkRaft(member.raft);
   return shown;
 }
 
-function parseArgs(rest: readonly string[]): CommandArgs {
+/** Splits a script's line into the command's name and its arguments. */
+export function parseCommand(line: string): { readonly name: string; readonly args: CommandArgs } {
+  const [name = '', ...rest] = line.split(' ');
   const args: CommandArgs = { positional: [], named: new Map() };
   for (const word of rest) {
     const separator = word.indexOf('=');
     if (separator < 0) args.positional.push(word);
     else args.named.set(word.slice(0, separator), word.slice(separator + 1));
   }
-  return args;
+  return { name, args };
 }

@@ -75,9 +75,9 @@ export class Laboratory {
     for (const intervention of dueBefore(interventions, step)) {
       await recordUntil(intervention.step);
       run.intervene(intervention);
+      moments.push(run.currentMoment());
     }
     await recordUntil(step);
-    moments.push(run.currentMoment());
     return moments;
   }
 }

@@ -11,6 +11,7 @@ import { type Envelope, effectOf } from '../interaction/cluster.ts';
 import type { Session } from '../interaction/commands.ts';
 import { formatMessage } from '../interaction/format.ts';
 import { type CommandResult, runScript } from '../interaction/script.ts';
+import { captionOf } from './captions.ts';
 import { viewMember, viewMessage } from './views.ts';
 
 /** Simulated milliseconds per step: one real second at quarter speed. */
@@ -36,21 +37,26 @@ class Scene {
     const step = this.#moments.length + 1;
     const atMs = step * STEP_MS;
     this.#hash = crc32([command, ...shown].join('\n'), this.#hash);
+    const sent = cluster.wire.filter((envelope) => !this.#seen.has(envelope));
     for (const envelope of cluster.wire) this.#trackMessage(envelope, atMs, session);
-    const members = [...cluster.members.values()].sort((one, other) => one.id - other.id);
+    const members = [...cluster.members.values()]
+      .sort((one, other) => one.id - other.id)
+      .map(({ id, raft, applied, isUp }) =>
+        isUp ? viewMember(raft, applied.length, effectOf) : { id, ...UNREACHABLE_VIEW },
+      );
+    const before = this.#moments.at(-1)?.members ?? members;
     const links = [...cut].map((link) => link.split('->').map(Number) as [number, number]);
     this.#moments.push({
       step,
       atMs,
       hash: this.#hash.toString(16).padStart(8, '0'),
-      members: members.map(({ id, raft, applied, isUp }) =>
-        isUp ? viewMember(raft, applied.length, effectOf) : { id, ...UNREACHABLE_VIEW },
-      ),
+      members,
       messages: [],
       frozen: [],
       cut: links.filter(([from, to]) => from < to),
       ...(comment === '' ? {} : { comment }),
-      notes: [`> ${command}`, ...shown],
+      caption: captionOf(command, before, members, sent),
+      notes: shown,
     });
   }
 

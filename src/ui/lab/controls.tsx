@@ -1,13 +1,21 @@
 /** Playback controls: play, step, speed and rewind. */
 
+import type { ComponentChildren } from 'preact';
 import type { LabSnapshot } from '../../../include/laboratory.ts';
 import type { Player } from './player.ts';
 
 /** Simulated seconds per real second. */
 const SPEEDS = [0.02, 0.1, 0.25, 1, 5];
 
-export function Controls({ player, moment }: { player: Player; moment: LabSnapshot }) {
-  const { recording, isPlaying, isBusy, speed } = player;
+type ControlsProps = {
+  readonly player: Player;
+  readonly moment: LabSnapshot;
+  /** Shown above the buttons, so that it stays in view with them. */
+  readonly children: ComponentChildren;
+};
+
+export function Controls({ player, moment, children }: ControlsProps) {
+  const { recording, isPlaying, isBusy, isAtEnd, speed } = player;
   const lastMs = recording.last?.atMs ?? 0;
   const firstMs = recording.moments[0]?.atMs ?? 0;
   const toggle = (): void => {
@@ -15,14 +23,15 @@ export function Controls({ player, moment }: { player: Player; moment: LabSnapsh
   };
   return (
     <section class="controls" aria-label="Playback controls">
+      {children}
       <div class="row">
-        <button type="button" class="main" onClick={toggle} disabled={isBusy.value}>
+        <button type="button" class="main" onClick={toggle} disabled={isBusy.value || isAtEnd}>
           {isPlaying.value ? 'Pause' : 'Play'}
         </button>
         <button type="button" onClick={() => void player.step(-1)}>
           Back
         </button>
-        <button type="button" onClick={() => void player.step(1)}>
+        <button type="button" onClick={() => void player.step(1)} disabled={isAtEnd}>
           Step
         </button>
         <label>

@@ -11,10 +11,9 @@ type FaultButton = readonly [
 
 /** Renders the fault buttons for the selected member. */
 export function FaultControls({ player, moment }: { player: Player; moment: LabSnapshot }) {
-  if (player.isScene) return null;
   const member = moment.members.find(({ id }) => id === player.chosen.value);
   if (member === undefined) {
-    return <p class="quiet">Select a member to inject a fault, or a link to disconnect it.</p>;
+    return <p class="row quiet">Select a member to inject a fault, or a link to disconnect it.</p>;
   }
   const { id, role } = member;
   const isFrozen = moment.frozen.includes(id);
@@ -28,8 +27,8 @@ export function FaultControls({ player, moment }: { player: Player; moment: LabS
           isFrozen ? ['thaw', 'Resume'] : ['freeze', 'Freeze'],
         ];
   return (
-    <fieldset class="row">
-      <legend>{nodeName(id)}</legend>
+    <p class="row">
+      <strong>{nodeName(id)}</strong>
       {buttons.map(([fault, name]) => (
         <button
           key={fault}
@@ -39,7 +38,7 @@ export function FaultControls({ player, moment }: { player: Player; moment: LabS
           {name}
         </button>
       ))}
-    </fieldset>
+    </p>
   );
 }
 

@@ -6,14 +6,14 @@ import { effect } from '@preact/signals';
 import { render } from 'preact';
 import { useEffect } from 'preact/hooks';
 import type { LabMessage, LabSnapshot } from '../../../include/laboratory.ts';
-import { type Flight, Ring } from '../cluster-drawing.tsx';
+import { type Flight, Legend, Ring } from '../cluster-drawing.tsx';
 import { ErrorAlert } from '../error-alert.tsx';
 import { columnsOf, Logs } from '../log-drawing.tsx';
 import { nodeName } from '../member-names.ts';
 import { Controls } from './controls.tsx';
 import { ExperimentForm } from './experiment-form.tsx';
 import { FaultControls, Messages } from './fault-controls.tsx';
-import { Lessons } from './lessons.tsx';
+import { Caption, Lessons } from './lessons.tsx';
 import { readLink, writeLink } from './link.ts';
 import { Player } from './player.ts';
 
@@ -58,8 +58,13 @@ const LINES = 9;
 const MOMENTS = 300;
 
 function Notes({ player, moment }: { player: Player; moment: LabSnapshot }) {
-  const notes = player.isScene ? moment.notes : notesUpTo(player, moment);
-  return <pre class="notes">{notes.join('\n') || ' '}</pre>;
+  if (!player.isScene) return <pre class="notes">{notesUpTo(player, moment).join('\n')}</pre>;
+  return (
+    <details>
+      <summary>The Raft core's trace of this step</summary>
+      <pre class="notes">{moment.notes.join('\n')}</pre>
+    </details>
+  );
 }
 
 function Headline({ moment: { members, comment, end } }: { moment: LabSnapshot }) {
@@ -82,6 +87,9 @@ function notesUpTo({ recording }: Player, { atMs }: LabSnapshot): readonly strin
   const moments = recording.moments.slice(Math.max(0, end - MOMENTS), end);
   return moments.flatMap(({ notes }) => notes).slice(-LINES);
 }
+
+/** Minimum interval between URL updates during playback. Browsers reject much higher rates. */
+const URL_INTERVAL_MS = 400;
 
 const player = new Player();
 
@@ -112,17 +120,23 @@ function Laboratory() {
             <div class="lab">
               <section>
                 <MovingRing player={player} />
-                <FaultControls player={player} moment={moment} />
+                <Legend />
               </section>
               <section>
                 <div class="wide">
                   <Logs members={moment.members} columns={columnsOf(innerWidth)} />
                 </div>
-                <Notes player={player} moment={moment} />
                 <Messages player={player} moment={moment} />
+                <Notes player={player} moment={moment} />
               </section>
             </div>
-            <Controls player={player} moment={moment} />
+            <Controls player={player} moment={moment}>
+              {player.isScene ? (
+                <Caption player={player} moment={moment} />
+              ) : (
+                <FaultControls player={player} moment={moment} />
+              )}
+            </Controls>
           </>
         )}
       </main>
@@ -133,14 +147,18 @@ function Laboratory() {
 /** Starts the animation loop and follows the URL. Plays automatically if the URL has no step. */
 function follow(): () => void {
   let beforeMs = 0;
+  let urlUpdatedMs = 0;
   let frame = requestAnimationFrame(draw);
-  const go = (): void => {
-    const link = location.hash.slice(1);
+  const go = (event?: HashChangeEvent): void => {
+    // Playback may have rewritten the URL since the event was queued.
+    const link = new URL(event?.newURL ?? location.href).hash.slice(1);
     void player.open(readLink(link), !/\bat=/.test(link) && !reducedMotion.matches);
   };
   addEventListener('hashchange', go);
   go();
-  const stop = effect(updateUrl);
+  const stop = effect(() => {
+    if (!player.isPlaying.value) updateUrl();
+  });
   return () => {
     stop();
     removeEventListener('hashchange', go);
@@ -151,13 +169,16 @@ function follow(): () => void {
     frame = requestAnimationFrame(draw);
     player.play(nowMs - beforeMs);
     beforeMs = nowMs;
+    if (!player.isPlaying.value || nowMs - urlUpdatedMs < URL_INTERVAL_MS) return;
+    urlUpdatedMs = nowMs;
+    updateUrl();
   }
 }
 
-/** Updates the URL to the displayed moment while playback is paused. */
+/** Updates the URL to the displayed moment. */
 function updateUrl(): void {
-  const { position, shown, isPlaying, isBusy } = player;
-  if (isPlaying.value || isBusy.value || position.value === undefined || !shown.value) return;
+  const { position, shown, isBusy } = player;
+  if (isBusy.value || position.value === undefined || !shown.value) return;
   const { step } = shown.value;
   const interventions = position.value.interventions.filter((one) => one.step <= step);
   history.replaceState(null, '', `#${writeLink({ ...position.value, interventions, step })}`);

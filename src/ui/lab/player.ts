@@ -63,6 +63,12 @@ export class Player {
     return this.position.value?.experiment.kind === 'scene';
   }
 
+  /** True if the displayed moment is the last of a run that has ended. */
+  get isAtEnd(): boolean {
+    const moment = this.shown.value;
+    return moment !== undefined && moment === this.recording.last && this.#isOver(moment);
+  }
+
   /** Opens a run at a step. */
   async open(position: RunPosition, isPlaying = false): Promise<void> {
     const { experiment, interventions, step } = position;
@@ -104,7 +110,12 @@ export class Player {
     await this.#idle;
     const { recording } = this;
     const { last } = recording;
-    const known = recording.moments[Math.max(0, recording.slotAt(this.atMs.value) + by)];
+    // Several moments can have the same time, but not the same step.
+    const { step = 0 } = this.shown.value ?? {};
+    const known =
+      by === 1
+        ? recording.moments.find((moment) => moment.step > step)
+        : (recording.moments.findLast((moment) => moment.step < step) ?? recording.moments[0]);
     if (known !== undefined) this.#show(known);
     else if (last !== undefined && !this.#isOver(last)) await this.#advance({ kind: 'step' });
   }

@@ -21,8 +21,12 @@ export class Recording {
     return this.#moments.at(-1);
   }
 
+  /** Appends moments. A link names a moment by its step, so only a step's latest one is kept. */
   add(moments: readonly LabSnapshot[]): void {
-    this.#moments.push(...moments);
+    for (const moment of moments) {
+      const replaced = this.last?.step === moment.step ? this.#moments.pop() : undefined;
+      this.#moments.push({ ...moment, notes: [...(replaced?.notes ?? []), ...moment.notes] });
+    }
     while (this.#moments.length > MOMENTS_MAX) {
       const { length } = this.#moments;
       this.#moments = this.#moments.filter((_, slot) => slot % 2 === 0 || slot === length - 1);

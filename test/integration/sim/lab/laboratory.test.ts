@@ -57,6 +57,8 @@ t.test('every interaction script plays as a scene, and every lesson is one', asy
   for (const name of names) {
     const moments = await runExperiment({ kind: 'scene', name }, 0);
     t.ok(moments.length > 3, name);
+    const unclear = moments.filter(({ caption = '' }) => /^$|NaN|undefined| {2}/.test(caption));
+    t.strictSame(unclear, [], `each step of ${name} is explained`);
     const isAlone = ['single-voter', 'elect-slow-disk'].includes(name);
     t.ok(isAlone || moments.some(({ messages }) => messages.length > 0), name);
   }

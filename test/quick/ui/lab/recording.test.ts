@@ -4,9 +4,9 @@ import t from 'tap';
 import type { LabSnapshot } from '../../../../include/laboratory.ts';
 import { MOMENTS_MAX, Recording } from '../../../../src/ui/lab/recording.ts';
 
-function momentAt(atMs: number): LabSnapshot {
+function momentAt(atMs: number, step = atMs): LabSnapshot {
   const nothing = { members: [], messages: [], frozen: [], cut: [], notes: [] };
-  return { step: atMs, atMs, hash: '', ...nothing };
+  return { step, atMs, hash: '', ...nothing };
 }
 
 t.test('a recording is bounded and keeps its first and last moments', async (t) => {
@@ -26,7 +26,7 @@ t.test('a recording is bounded and keeps its first and last moments', async (t) 
 
 t.test('slotAt finds the last moment at or before a time', async (t) => {
   const film = new Recording();
-  film.add([momentAt(10), momentAt(20), momentAt(20), momentAt(30)]);
+  film.add([momentAt(10), momentAt(20), momentAt(20, 21), momentAt(30)]);
   for (const [atMs, slot] of [
     [0, 0],
     [10, 0],
@@ -37,4 +37,11 @@ t.test('slotAt finds the last moment at or before a time', async (t) => {
   ] as const) {
     t.equal(film.slotAt(atMs), slot, `${atMs}`);
   }
+});
+
+t.test("a step's later moment replaces the earlier one, and keeps its notes", async (t) => {
+  const film = new Recording();
+  film.add([{ ...momentAt(10), notes: ['before'] }]);
+  film.add([{ ...momentAt(10), frozen: [1], notes: ['after'] }]);
+  t.strictSame(film.moments, [{ ...momentAt(10), frozen: [1], notes: ['before', 'after'] }]);
 });
