@@ -2,8 +2,7 @@
  * The client library's API for managing users and roles. Re-exported by include/client.ts.
  * include/auth.ts describes the RBAC model.
  *
- * Every change fails with ClusterTooOld while any member runs a release without authentication.
- * Other errors match etcd's: UserExists, UserNotFound, RoleNotFound and so on.
+ * Errors match etcd's: UserExists, UserNotFound, RoleNotFound and so on.
  */
 
 import type { AuthQuery, AuthRequest, Permission, PermissionType } from './auth.ts';
@@ -100,6 +99,6 @@ export type AuthRequests = {
   readonly logIn: (user: string, password: string, options?: CallOptions) => Promise<LoginReply>;
   /** Sends a raw auth change. Passwords must already be hashed. */
   readonly changeAuth: (request: AuthRequest, options?: CallOptions) => Promise<AuthReply>;
-  /** @deprecated Use ConnectedClient.queryAuth. */
-  readonly askAuth: (query: AuthQuery, options?: CallOptions) => Promise<AuthQueryReply>;
+  /** Sends a raw auth query. */
+  readonly queryAuth: (query: AuthQuery, options?: CallOptions) => Promise<AuthQueryReply>;
 };

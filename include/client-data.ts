@@ -191,22 +191,24 @@ export type WatchEvents = {
 /**
  * A watch, consumed by async iteration. It survives lost connections and failover to another node
  * by resuming after the last yielded revision, without gaps or duplicates. It throws a WatchError
- * (code Compacted) if the next revision has been compacted, and ends normally after `close`.
+ * (code Compacted) if the next revision has been compacted, and ends normally after `close`
+ * or disposal.
  *
  * Unconsumed batches are buffered up to WATCH_BUFFER_BYTES. Beyond that, the client stops the watch
  * on the node and resumes it later, so a slow consumer delays nothing else.
  */
-export type Watcher = AsyncIterable<WatchEvents> & {
-  /** Resolves with the start revision once a node has accepted the watch. */
-  readonly created: Promise<number>;
-  /**
-   * Resolves with a revision up to which all events have been received. It is delayed while the
-   * buffer is full, so keep iterating. If the program takes no batch for 5 s, it resolves with the
-   * newest buffered revision. With `progressNotify`, the revision is also yielded in order.
-   */
-  readonly progress: () => Promise<number>;
-  readonly close: () => Promise<void>;
-};
+export type Watcher = AsyncIterable<WatchEvents> &
+  AsyncDisposable & {
+    /** Resolves with the start revision once a node has accepted the watch. */
+    readonly created: Promise<number>;
+    /**
+     * Resolves with a revision up to which all events have been received. It is delayed while the
+     * buffer is full, so keep iterating. If the program takes no batch for 5 s, it resolves with
+     * the newest buffered revision. With `progressNotify`, it is also yielded in order.
+     */
+    readonly progress: () => Promise<number>;
+    readonly close: () => Promise<void>;
+  };
 
 /**
  * Thrown when a watch ends because its next revision has been compacted, or because the cluster was
@@ -241,8 +243,8 @@ export type LeaseTimeToLiveOptions = CallOptions & {
   readonly keys?: boolean;
 };
 
-/** A lease that the client keeps alive, renewing it every third of its TTL. */
-export type HeldLease = {
+/** A lease that the client renews every third of its TTL. Disposing of it revokes it. */
+export type HeldLease = AsyncDisposable & {
   readonly id: bigint;
   /** The granted TTL. */
   readonly ttlSeconds: number;

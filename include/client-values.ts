@@ -7,7 +7,7 @@
  *   view.get('search')?.enabled;
  */
 
-import type { CallOptions, Client, GetOptions, PutOptions } from './client.ts';
+import type { CallOptions, GetOptions, PutOptions } from './client-data.ts';
 import type { KeyValue } from './key-values.ts';
 import type { WaitOptions } from './recipes.ts';
 
@@ -33,18 +33,6 @@ export type Schema<T> = {
 export type SchemaWithInput<T, Input> = Schema<T> & {
   readonly '~standard': { readonly types?: { readonly input: Input } | undefined };
 };
-
-/** A value in which each part is either a schema's output, as it was read, or its input. */
-export type EditedValue<T, Input> =
-  | T
-  | Input
-  | (Input extends readonly (infer Item)[]
-      ? readonly EditedValue<Extract<T, readonly unknown[]>[number], Item>[]
-      : Input extends object
-        ? { [Name in keyof Input]: EditedValue<FieldOf<T, Name>, Input[Name]> }
-        : never);
-
-type FieldOf<T, Name> = T extends unknown ? T[Name & keyof T] : never;
 
 /** Options for JSON values. */
 export type JsonOptions<T> = {
@@ -140,7 +128,8 @@ export type ChangeStream<T> = AsyncIterable<ChangeSet<T>> &
 
 /** A key of a collection, for use in a transaction of the same client or namespace. */
 export type TypedKey<T> = {
-  readonly client: Client;
+  /** The client or namespace that the key belongs to. */
+  readonly client: object;
   /** The key, including the collection's prefix. */
   readonly key: string;
   readonly encode: (value: T) => Promise<Buffer>;
@@ -185,57 +174,26 @@ export type Collection<T> = {
   readonly at: (key: string) => TypedKey<T>;
 };
 
-/**
- * `InCall` where a function is called, because `Use` then has its default, `never`. `Declared`
- * where its signature is inspected or implemented, so a stub needs to know only a schema's output.
- * TypeScript compares overloads with `any` for `Use`, and the second member is then `any` too.
- */
-export type ByUse<Use extends 'declared', Declared, InCall> =
-  | ({ declared: Declared } & Record<string, InCall>)[Use]
-  | { declared: Declared }[Use];
-
-type Edit<From, To = From> = (current: From | undefined) => To | Promise<To>;
-
-type SchemaWrite<T, Input, Result> = <Use extends 'declared' = never>(
-  key: string,
-  value: ByUse<Use, T, T | Input>,
-  options?: WriteOptions,
-) => Promise<Result>;
+type Edit<T> = (current: T | undefined) => T | Promise<T>;
 
 /** `Input` is `never` if the schema does not declare it, or only `T` was given. */
 type Stored<Input> = [Input] extends [never] ? unknown : Input;
 
 /** A collection with a schema, whose writes also take the schema's input. */
-export type SchemaCollection<T, Input> = Omit<Collection<T>, 'put' | 'create' | 'at' | 'update'> & {
-  readonly put: SchemaWrite<T, Input, { revision: number }>;
-  readonly create: SchemaWrite<T, Input, boolean>;
-  readonly at: (
-    key: string,
-  ) => Omit<TypedKey<T>, 'encode'> & { encode(value: T | Input): Promise<Buffer> };
-  readonly update: {
-    <Use extends 'declared' = never>(
+export type SchemaCollection<T, Input> = Omit<Collection<T>, 'put' | 'create' | 'at' | 'update'> &
+  Pick<Collection<T | Input>, 'put' | 'create'> & {
+    readonly at: (
       key: string,
-      change: ByUse<Use, Edit<T>, Edit<Stored<Input>>>,
-      options: WriteOptions & { readonly raw: ByUse<Use, false, true>; readonly repair?: boolean },
-    ): Promise<Updated<ByUse<Use, T, Stored<Input>>>>;
-    <_Use extends 'declared' = never>(
-      key: string,
-      change: Edit<T>,
-      options?: WriteOptions,
-    ): Promise<Updated<T>>;
-    <Use extends 'declared' = never>(
-      key: string,
-      change: ByUse<Use, Edit<T>, Edit<T, EditedValue<T, Input>>>,
-      options?: WriteOptions,
-    ): Promise<Updated<ByUse<Use, T, EditedValue<T, Input>>>>;
-    // Repeated, because a call takes the first overload that fits, and inference the last.
-    <_Use extends 'declared' = never>(
-      key: string,
-      change: Edit<T>,
-      options?: WriteOptions,
-    ): Promise<Updated<T>>;
+    ) => Omit<TypedKey<T>, 'encode'> & { encode(value: T | Input): Promise<Buffer> };
+    readonly update: {
+      (
+        key: string,
+        change: Edit<Stored<Input>>,
+        options: UpdateOptions & { readonly raw: true },
+      ): Promise<Updated<Stored<Input>>>;
+      (key: string, change: Edit<T>, options?: WriteOptions): Promise<Updated<T>>;
+    };
   };
-};
 
 /** Options for a live view. `timeoutMs` and `signal` apply only to the initial load. */
 export type ViewOptions = CallOptions & {

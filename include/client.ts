@@ -68,11 +68,19 @@ import type {
 } from './client-data.ts';
 import type { MemberRequests } from './client-members.ts';
 import type { QuotaRequests } from './client-quotas.ts';
+import type { TransactionBuilder } from './client-transactions.ts';
 import type { V2Requests } from './client-v2.ts';
+import type {
+  Codec,
+  Collection,
+  JsonOptions,
+  SchemaCollection,
+  SchemaWithInput,
+} from './client-values.ts';
 import type { ClientPart } from './clients.ts';
 import type {
   Alarm,
-  AuthQuery,
+  CopyRequest,
   DowngradeRequest,
   KeyValue,
   TableSize,
@@ -80,12 +88,13 @@ import type {
 } from './kvstore.ts';
 import type { LogLevel } from './log.ts';
 import type { NodeId } from './node.ts';
+import type { AcquireOptions, HeldLock, Leadership } from './recipes.ts';
 import type {
   AlarmsReply,
-  AuthQueryReply,
   ClientControlReply,
   ClientsReply,
   CompactReply,
+  CopyReply,
   DefragmentReply,
   DeleteRangeReply,
   DowngradeReply,
@@ -109,11 +118,13 @@ import type {
   TxnReply,
 } from './rpc.ts';
 import type { TlsClientSettings } from './tls.ts';
+import type { WorkQueue, WorkQueueOptions } from './work-queue.ts';
 
 export * from './client-auth.ts';
 export * from './client-data.ts';
 export * from './client-members.ts';
 export * from './client-quotas.ts';
+export * from './client-transactions.ts';
 export * from './client-v2.ts';
 export type {
   ClientBlock,
@@ -209,6 +220,12 @@ export type ClientOptions = {
   readonly onEvent?: (event: ClientEvent) => void;
 };
 
+/** The native ports of some nodes, as `host:port`: a list, or one comma-separated string. */
+export type Endpoints = string | readonly string[];
+
+/** Options for `connect`, apart from the endpoints. */
+export type ConnectOptions = Omit<ClientOptions, 'endpoints'>;
+
 /** A connect, disconnect, redirect or retry inside the client. Endpoints are `host:port`. */
 export type ClientEvent =
   | { readonly kind: 'connected'; readonly endpoint: string; readonly nodeId: NodeId }
@@ -289,16 +306,47 @@ export type SessionListOptions = StatusOptions & {
   readonly from?: number;
 };
 
-/** Client methods for cluster administrators. */
-type Administration = MemberRequests & AuthRequests;
-
 /**
- * A client of one cluster. Connects on first use. This type gains no methods, so that a program's
- * own implementation or mock keeps compiling; ConnectedClient has the newer ones.
+ * A client of one cluster. It connects on first use, and disposing of it closes it.
+ *
+ * A wrong argument type or an unknown option fails with FrameMalformed. Results can be passed to
+ * JSON.stringify.
  */
-export type Client = Administration & {
+export type ConnectedClient = {
   /** The normalized endpoints, each as `host:port`. */
   readonly endpoints: readonly string[];
+  /**
+   * Returns a client whose keys are confined to a prefix: it adds the prefix to every key that it
+   * sends, and removes it from every key that it returns. This covers transactions, watches and
+   * recipes, but not permissions or the v2 key space. Both clients share their connections, so
+   * closing either closes both.
+   */
+  readonly namespace: (prefix: Bytes) => ConnectedClient;
+  /** Returns the keys under a prefix as a collection of UTF-8 strings. */
+  readonly text: (prefix?: string) => Collection<string>;
+  /** Returns the keys under a prefix as a collection of JSON values. */
+  readonly json: {
+    <T = unknown, Input = never>(
+      prefix: string | undefined,
+      options: { readonly schema: SchemaWithInput<T, Input> },
+    ): SchemaCollection<T, Input>;
+    <T = unknown>(prefix?: string, options?: JsonOptions<T>): Collection<T>;
+  };
+  /** Returns the keys under a prefix as a collection of values in any other format. */
+  readonly collection: <T>(prefix: string, codec: Codec<T>) => Collection<T>;
+  /** Starts building a transaction whose results are typed. */
+  readonly transaction: () => TransactionBuilder;
+  /** Returns the work queue with this name. Its keys are stored under `name/`. */
+  readonly workQueue: <T = unknown, Input = never>(
+    name: string,
+    options?: WorkQueueOptions<T> & { readonly schema?: SchemaWithInput<T, Input> },
+  ) => WorkQueue<T, Input>;
+  /** Waits until the lock with this name is acquired. See Lock. */
+  readonly lock: (name: Bytes, options?: AcquireOptions) => Promise<HeldLock>;
+  /** Acquires a lock if it is free. Resolves with undefined if it is held. */
+  readonly tryLock: (name: Bytes, options?: AcquireOptions) => Promise<HeldLock | undefined>;
+  /** Waits until this candidate leads the election with this name. See Election. */
+  readonly campaign: (name: Bytes, value: Bytes, options?: AcquireOptions) => Promise<Leadership>;
   /** Writes one key-value pair. */
   readonly put: (key: Bytes, value: Bytes, options?: PutOptions) => Promise<PutReply>;
   /** Reads one key. Resolves with undefined if the key does not exist. */
@@ -358,8 +406,8 @@ export type Client = Administration & {
   readonly leases: (options?: CallOptions) => Promise<LeaseListReply>;
   /** Grants a lease and keeps it alive. */
   readonly holdLease: (ttlSeconds: number, options?: LeaseGrantOptions) => Promise<HeldLease>;
-  /** @deprecated Use ConnectedClient.adoptLease. */
-  readonly keepLease: (id: bigint, options?: CallOptions) => Promise<HeldLease>;
+  /** Starts keeping an existing lease alive. */
+  readonly adoptLease: (id: bigint, options?: CallOptions) => Promise<HeldLease>;
   /** Makes all revisions below `revision` unreadable. */
   readonly compact: (revision: number, options?: CompactOptions) => Promise<CompactReply>;
   /** Returns one node's status. With `endpoint`, fails as soon as that node is unreachable. */
@@ -375,6 +423,11 @@ export type Client = Administration & {
   readonly logTail: (options?: StatusOptions) => Promise<LogTailReply>;
   /** Returns a hash of one node's key history (etcd HashKV). */
   readonly hashKv: (options?: HashKvOptions) => Promise<HashKvReply>;
+  /**
+   * Returns the free space in one node's store to the file system. The node keeps serving, and
+   * continues if the call times out. The default timeout is DEFRAG_TIMEOUT_MS.
+   */
+  readonly defragment: (options?: StatusOptions) => Promise<DefragmentReply>;
   /** Lists the active alarms. */
   readonly alarms: (options?: CallOptions) => Promise<AlarmsReply>;
   /** Disarms an alarm. The reply lists no alarm if it was not active. */
@@ -412,7 +465,22 @@ export type Client = Administration & {
    * with Stopped, and held leases are reported as lost.
    */
   readonly close: () => Promise<void>;
-};
+} & AsyncDisposable &
+  MemberRequests &
+  AuthRequests &
+  AdminRequests;
+
+/**
+ * The methods that only send requests, which are all that recipes and kvorum's own programs need.
+ *
+ * @unlisted
+ */
+export type Client = Omit<
+  ConnectedClient,
+  | ('namespace' | 'text' | 'json' | 'collection' | 'transaction')
+  | ('workQueue' | 'lock' | 'tryLock' | 'campaign')
+  | keyof AsyncDisposable
+>;
 
 /** Options of `clients`. */
 export type ClientsOptions = CallOptions & {
@@ -432,19 +500,6 @@ export type ClientsOptions = CallOptions & {
 
 /** Selects the clients of one user, or those at one IP address. */
 export type ClientSelector = { readonly user: string } | { readonly address: string };
-
-/** A Client with the requests that were added or renamed after 0.2. */
-export type CoreClient = Client & {
-  /**
-   * Returns the free space in one node's store to the file system. The node keeps serving, and
-   * continues if the call times out. The default timeout is DEFRAG_TIMEOUT_MS.
-   */
-  readonly defragment: (options?: StatusOptions) => Promise<DefragmentReply>;
-  /** Starts keeping an existing lease alive. */
-  readonly adoptLease: (id: bigint, options?: CallOptions) => Promise<HeldLease>;
-  /** Sends a raw auth query. */
-  readonly queryAuth: (query: AuthQuery, options?: CallOptions) => Promise<AuthQueryReply>;
-};
 
 /** The requests that find and stop noisy clients. They need the root role. */
 export type AdminRequests = QuotaRequests & {
@@ -472,14 +527,15 @@ export type AdminRequests = QuotaRequests & {
 };
 
 /**
- * A CoreClient with the requests of kvorum's own commands. The library returns no such client, so
- * the reference omits it.
+ * A Client with the requests that only kvorum's own commands send.
  *
  * @unlisted
  */
-export type OperatorClient = CoreClient & {
+export type OperatorClient = Client & {
   /** Returns one node's history, log position and conflict. It needs no quorum. */
   readonly standing: (options?: StatusOptions) => Promise<StandingReply>;
   /** Returns the times of revisions, and the revision at a time. It is linearizable. */
   readonly times: (request: TimesRequest, options?: CallOptions) => Promise<TimesReply>;
-} & AdminRequests;
+  /** Sends a request of `kvorum migrate` to a copy. */
+  readonly copy: (request: CopyRequest, options?: CallOptions) => Promise<CopyReply>;
+};

@@ -57,8 +57,6 @@ export const MemberGoal = {
   Learner: 1,
   /** Be removed, once no learner is waiting for promotion. */
   Removed: 2,
-  /** @deprecated Use Removed. */
-  Gone: 2,
 } as const;
 /** One of the values of MemberGoal. */
 export type MemberGoal = (typeof MemberGoal)[keyof typeof MemberGoal];

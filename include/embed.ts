@@ -13,7 +13,7 @@
  * itself. Acknowledged writes are on disk, however the process exits.
  */
 
-import type { Client, ClientOptions } from './client.ts';
+import type { ConnectedClient, ConnectOptions } from './client.ts';
 import type { Log } from './log.ts';
 import type { NodeId, ReadMode } from './node.ts';
 import type { Placement } from './placement.ts';
@@ -77,9 +77,9 @@ export type EmbeddedNode = {
   readonly id: NodeId;
   /**
    * Creates an in-process client of this node. In a cluster, the node forwards its writes to the
-   * leader. Close it before stopping the node. `extendClient` returns it as a ConnectedClient.
+   * leader. Close it before stopping the node.
    */
-  readonly client: (options?: Omit<ClientOptions, 'endpoints'>) => Client;
+  readonly client: (options?: ConnectOptions) => ConnectedClient;
   /**
    * Transfers leadership, then syncs and closes everything. Resolves once the data directory is
    * released.

@@ -248,8 +248,6 @@ export const FaultKind = {
   DirectoryUnusable: 'directory-unusable',
   /** The identity file cannot be parsed. */
   DirectoryCorrupt: 'directory-damaged',
-  /** @deprecated Use DirectoryCorrupt. */
-  DirectoryDamaged: 'directory-damaged',
   /** The data directory belongs to another cluster or node. */
   DirectoryForeign: 'directory-foreign',
   /** The data directory was written by a newer kvorum. */
@@ -258,8 +256,6 @@ export const FaultKind = {
   MemberRemoved: 'member-removed',
   /** The term is too close to its maximum for further elections. */
   TermExhausted: 'term-spent',
-  /** @deprecated Use TermExhausted. */
-  TermSpent: 'term-spent',
   /** Another process or thread uses the data directory. */
   DirectoryLocked: 'directory-locked',
   /** The data directory was replaced, moved or unmounted under the running member. */

@@ -175,10 +175,6 @@ export const TERM_USABLE_MAX: number = TERM_MAX - TERM_JUMP_MAX;
  */
 export const UNKNOWN_PEER_ELECTION_TIMEOUTS = 4;
 
-/** @deprecated Use UNKNOWN_PEER_ELECTION_TIMEOUTS. */
-export const NEWCOMER_PATIENCE: typeof UNKNOWN_PEER_ELECTION_TIMEOUTS =
-  UNKNOWN_PEER_ELECTION_TIMEOUTS;
-
 /** Options for creating a Raft core. Durations are in ticks of the member loop. */
 export type RaftOptions = {
   readonly id: NodeId;

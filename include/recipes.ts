@@ -52,6 +52,9 @@ export type WaitOptions = {
   readonly signal?: AbortSignal;
 };
 
+/** Options for acquiring a lock or a leadership. `signal` cancels only the wait. */
+export type AcquireOptions = HoldOptions & WaitOptions;
+
 // ---- lock ----
 
 /**
@@ -72,8 +75,8 @@ export type Lock = {
   readonly tryAcquire: () => Promise<HeldLock | undefined>;
 };
 
-/** An acquired lock. */
-export type HeldLock = {
+/** An acquired lock. Disposing of it releases it. */
+export type HeldLock = AsyncDisposable & {
   /** The holder's key: `name/lease in hex`. Its createRevision is `token`. */
   readonly key: Buffer;
   /** The fencing token, which is higher than that of every earlier holder. */
@@ -105,8 +108,8 @@ export type Election = {
   readonly observe: (options?: WaitOptions) => AsyncIterable<KeyValue>;
 };
 
-/** The leadership that an elected candidate holds. */
-export type Leadership = {
+/** The leadership that an elected candidate holds. Disposing of it resigns. */
+export type Leadership = AsyncDisposable & {
   /** The leader's key: `name/lease in hex`. */
   readonly key: Buffer;
   /** The fencing token, which is higher than that of every earlier leader. */
@@ -164,9 +167,6 @@ export type Stm = {
   /** Deletes a key on commit. */
   readonly delete: (key: Bytes) => void;
 };
-
-/** @deprecated Use Stm. */
-export type Memory = Stm;
 
 /** The result of `transact`. */
 export type TransactResult<T> = {

@@ -7,8 +7,8 @@
  *   await cluster.killLeader();
  */
 
+import type { ConnectedClient, ConnectOptions } from './client.ts';
 import type { NodeId } from './configuration.ts';
-import type { ConnectedClient, ConnectOptions } from './connected-client.ts';
 import type { Log } from './log.ts';
 
 /** Maximum nodes in a test cluster. They share one event loop. */

@@ -90,7 +90,7 @@ export type WorkOptions<T> = WaitOptions & {
 
 /** A job that will not be delivered again. Its key is the job's ID. */
 export type DeadLetter = Entry<unknown> & {
-  /** Why its last attempt failed. Missing if it did not fit, or the worker was of release 0.3. */
+  /** Why its last attempt failed. Missing if there was no space for it. */
   readonly reason?: string;
 };
 
@@ -116,9 +116,9 @@ export type JobCounts = {
  * in the queue until a worker acknowledges it. If the worker crashes or is partitioned, its claim
  * expires and the job is delivered again. At most one delivery of a job is acknowledged.
  */
-export type WorkQueue<T> = {
+export type WorkQueue<T, Input = never> = {
   /** Adds a job and resolves with its ID. */
-  readonly add: (value: T, options?: AddJobOptions) => Promise<string>;
+  readonly add: (value: T | Input, options?: AddJobOptions) => Promise<string>;
   /** Claims the first available job. Waits for one, also through an outage. */
   readonly take: (options?: WaitOptions) => Promise<Job<T>>;
   /** Claims the first available job, or resolves with undefined if there is none. */

@@ -83,12 +83,3 @@ export const INCARNATIONS_VERSION: number = 6;
 
 /** The protocol version from which member records and membership changes may carry URLs. */
 export const MEMBER_URLS_VERSION: number = 6;
-
-/** @deprecated Use reportMessagesDropped. For a peer that is unreachable, call peerLost. */
-export const peerUnreachable: typeof core.reportMessagesDropped = core.reportMessagesDropped;
-
-/** @deprecated Use setTime. */
-export const tellTime: typeof core.setTime = core.setTime;
-
-/** @deprecated Use resetApplied. */
-export const handOutAgain: typeof core.resetApplied = core.resetApplied;

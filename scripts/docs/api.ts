@@ -70,7 +70,11 @@ function moduleBlocks(prefix: string, exports: Exports): string[] {
   })).filter(({ members }) => members.length > 0);
   const entry = (name: string): string[] => {
     const declarations = exports.get(name)!;
-    const text = declarations.map((each) => each.text).join('\n');
+    // A recipe declares only the methods that it needs, and an application has one kind of client.
+    const text = declarations
+      .map((each) => each.text)
+      .join('\n')
+      .replaceAll('client: Client', 'client: ConnectedClient');
     const words = new Set(text.match(/\b[A-Z]\w+/g));
     const related = names.filter((other) => other !== name && words.has(other));
     return [
@@ -89,7 +93,7 @@ function moduleBlocks(prefix: string, exports: Exports): string[] {
 
 /** Converts a docstring to Markdown: indented paragraphs become code, and tags become a list. */
 function describe({ docstring }: Declaration): string {
-  const [body = '', ...tags] = `\n${docstring}`.split(/\s@(?=param|returns|throws|deprecated)/);
+  const [body = '', ...tags] = `\n${docstring}`.split(/\s@(?=param|returns|throws)/);
   const paragraphs = body
     .trim()
     .split('\n\n')

@@ -1,472 +1,113 @@
-/**
- * The core client, which kvorum's own programs use directly; see include/client.ts. library.ts adds
- * argument checks, `ttlSeconds` on writes and the methods of ConnectedClient for applications.
- *
- * This file builds each request and wraps it in a promise. The router chooses the node and handles
- * retries and failover.
- */
+/** Creates the library's ConnectedClient (include/client.ts) from the requests of a client. */
 
+import type { Client, ConnectedClient, ConnectOptions, Endpoints } from '../../include/client.ts';
+import type { JsonOptions } from '../../include/client-values.ts';
+import type { AcquireOptions } from '../../include/recipes.ts';
+import { type ClientEnvironment, createClient } from './create-client.ts';
+import { checkCalls } from './extensions/calls.ts';
+import { type GivenOptions, givenOptions, resolveOptions } from './extensions/connect-options.ts';
+import { namespacedMethods } from './extensions/namespace.ts';
+import { orderedWrites } from './extensions/ordered-writes.ts';
+import { createTransactionBuilder } from './extensions/transaction-builder.ts';
+import { RUNTIME, runtimeOf } from './operations/runtime.ts';
+import { campaign } from './recipes/election.ts';
+import { acquireLock, tryAcquireLock } from './recipes/lock.ts';
+import { copyBytes } from './recipes/recipe-key.ts';
+import { createWorkQueue } from './recipes/work-queue.ts';
 import {
-  type Bytes,
-  type CallOptions,
-  type Client,
-  type ClientEvent,
-  type ClientOptions,
-  type CoreClient,
-  DEFRAG_TIMEOUT_MS,
-  DIAL_TIMEOUT_MS,
-  ENDPOINTS_MAX,
-  type WatchOptions,
-} from '../../include/client.ts';
-import { AlarmAction, type KeyValue, OpKind, type TxnRequest } from '../../include/kvstore.ts';
-import {
-  ErrorCode,
-  FrameType,
-  KvorumError,
-  type LeaseKeepAliveRequest,
-  type LeaseRevokeReply,
-  LoginMethod,
-  type RangeReply,
-  REQUEST_TIMEOUT_MS,
-} from '../../include/rpc.ts';
-import { unlessAborted } from '../base/abort.ts';
-import { type Clock, createSystemClock } from '../base/clock.ts';
-import { checkPassword } from '../base/passwords/check-password.ts';
-import { placementProblem } from '../base/placement.ts';
-import { createRandom, generateSeed, type Random } from '../base/random.ts';
-import type { OpenStream } from '../rpc/connections/dial.ts';
-import type { FileSettings } from '../tls/server-side.ts';
-import type { CommandClient } from './command-client.ts';
-import { authRequests } from './operations/auth.ts';
-import { awaitCleanUps, cleanUp, reversibly } from './operations/clean-up.ts';
-import { readHistory } from './operations/history.ts';
-import { KeyTurns } from './operations/key-turns.ts';
-import { LeaseKeeper, RENEWALS_PER_TTL } from './operations/lease-keeper.ts';
-import { memberRequests } from './operations/members.ts';
-import { readPages, readRange } from './operations/pages.ts';
-import { quotaRequests } from './operations/quotas.ts';
-import { RUNTIME, type Runtime } from './operations/runtime.ts';
-import { v2Requests } from './operations/v2.ts';
-import { IterableWatch } from './operations/watcher.ts';
-import { invalidArgument } from './requests/argument-checks.ts';
-import { clientsRequest, controlRequest } from './requests/client-requests.ts';
-import {
-  compactRequest,
-  deleteRequest,
-  grantRequest,
-  integer,
-  leaseOf,
-  moveLeaderRequest,
-  putRequest,
-  rangeRequest,
-  watchRequest,
-} from './requests/key-requests.ts';
-import { swapReply, swapRequest, txnRequest } from './requests/transactions.ts';
-import { type Credentials, credentialsOf, tokenCredentials } from './routing/credentials.ts';
-import { type Endpoint, parseEndpoint } from './routing/endpoint.ts';
-import { Router } from './routing/router.ts';
-import { createSendRequest, type SendRequest } from './routing/send-request.ts';
-import { openTransport } from './routing/transport.ts';
+  checkNoOptions,
+  checkOptions,
+  checkType,
+  type Fields,
+  TYPES,
+  warn,
+} from './requests/argument-checks.ts';
+import { HOLD_FIELDS, WAIT_FIELDS } from './requests/option-fields.ts';
+import { jsonCodec, TEXT_CODEC } from './values/codecs.ts';
+import { createCollection } from './values/collection.ts';
 
-export * from '../../include/client.ts';
-export {
-  EventKind,
-  type KeyValue,
-  OpKind,
-  SortOrder,
-  SortTarget,
-  type WatchEvent,
-} from '../../include/kvstore.ts';
-export { ERRORS, ErrorCode, KvorumError, Retry } from '../../include/rpc.ts';
-
-/** The clock, random source and transport. Tests and programs that embed a node replace them. */
-export type ClientEnvironment = {
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly openStream: OpenStream;
-  /** Names of the `tls` file settings in error messages. Defaults to the library's names. */
-  readonly fileSettings?: FileSettings;
-};
-
-/** @deprecated Use ClientEnvironment. */
-export type Machine = ClientEnvironment;
-
-/** The client components that requests use. */
-type ClientParts = {
-  readonly [RUNTIME]: Runtime;
-  readonly clock: Clock;
-  readonly router: Router;
-  readonly send: SendRequest;
-  readonly keeper: LeaseKeeper;
-};
-
-const ignoreEvent = (_event: ClientEvent): void => {};
+const ACQUIRE_FIELDS: Fields<AcquireOptions> = { ...HOLD_FIELDS, ...WAIT_FIELDS };
 
 /**
  * Creates a client for a cluster. The client connects on first use. Close it when done, because it
  * keeps the process alive.
  *
- * @param environment defaults to the real clock and random source
- * @param followsRestores false for tools that inspect members of several histories
- * @throws KvorumError BadEndpoint, AuthFailed, PasswordTooLong, BadCredentials
+ *   connect('10.0.0.1:7001,10.0.0.2:7001', { user: 'app', password });
+ *   connect({ endpoints: ['10.0.0.1:7001'], user: 'app', password });
+ *   connect(); // reads KVORUM_ENDPOINTS and the command line's other KVORUM_* variables
+ *
+ * @throws KvorumError BadEndpoint, FrameMalformed, AuthFailed, PasswordTooLong, BadCredentials
  */
 export function connect(
-  options: ClientOptions,
-  environment: Partial<ClientEnvironment> = {},
-  followsRestores = false,
-): CommandClient {
-  const endpoints = parseEndpoints(options.endpoints);
-  const problem = placementProblem({ zone: options.zone ?? '' });
-  if (problem !== false) throw invalidArgument(`connect: ${problem}`);
-  const clock = environment.clock ?? createSystemClock();
-  const { dialTimeoutMs = DIAL_TIMEOUT_MS } = options;
-  const credentials = credentialsFromOptions(options);
-  const injected = environment.openStream && { open: environment.openStream, close: () => {} };
-  const transport = injected ?? openTransport(options, clock, environment.fileSettings);
-  const openStream = transport.open;
-  const random = environment.random ?? createRandom(generateSeed());
-  const router = new Router({
-    endpoints,
-    credentials,
-    dialTimeoutMs,
-    requestBytesMax: options.requestBytesMax,
-    hasSessions: options.sessions ?? true,
-    ordersWrites: true,
-    // A program that embeds a node talks only to that node.
-    discoversMembers: injected === undefined,
-    clock,
-    followsRestores,
-    zone: options.zone,
-    random,
-    openStream,
-    onEvent: options.onEvent ?? ignoreEvent,
-  });
-  const send = createSendRequest(router, options.requestTimeoutMs ?? REQUEST_TIMEOUT_MS);
-  const keeper = new LeaseKeeper(router, clock, (id) => revoke(send, id, {}));
-  const lifetime = createLifetime(router, random, () => {
-    keeper.close();
-    router.close();
-    transport.close();
-  });
-  const parts: ClientParts = { ...lifetime, clock, router, send, keeper };
-
-  return {
-    ...lifetime,
-    endpoints: endpoints.map((endpoint) => endpoint.name),
-    ...keyRequests(parts),
-    ...txnRequests(parts),
-    ...watchRequests(parts),
-    v2: v2Requests(send, router),
-    ...leaseRequests(parts),
-    ...quotaRequests(parts),
-    ...clusterRequests(parts),
-    ...clientRequests(parts),
-    snapshot: async (onChunk, callOptions = {}) => {
-      const endpoint =
-        callOptions.endpoint === undefined ? endpoints[0]! : parseEndpoint(callOptions.endpoint);
-      // The download has a connection of its own, which cannot replace an expired token.
-      if (credentials?.refresh) await unlessAborted(callOptions.signal, credentials.refresh());
-      const { downloadSnapshot } = await import('./operations/snapshot-download.ts');
-      const guard = callOptions.endpoint === undefined ? router.guard : undefined;
-      const from = { endpoint, dialTimeoutMs, clock, openStream, credentials, guard };
-      return downloadSnapshot(from, onChunk, callOptions);
-    },
-    ...memberRequests(send),
-    ...authRequests(send),
-  };
+  target?: Endpoints | (ConnectOptions & { readonly endpoints?: Endpoints }),
+  options: ConnectOptions = {},
+): ConnectedClient {
+  const first = TYPES.object.accepts(target) ? target : { endpoints: target };
+  const given = { ...givenOptions(options), ...givenOptions(first as GivenOptions) };
+  return connectIn({}, given);
 }
 
-/** Returns a client's runtime, and the `close` method that ends it. */
-function createLifetime(
-  router: Router,
-  random: Random,
-  disconnect: () => void,
-): Pick<ClientParts, typeof RUNTIME> & Pick<Client, 'close'> {
-  const closing = new AbortController();
-  const closed = new AbortController();
-  const runtime: Runtime = {
-    clock: router.clock,
-    random,
-    restoredSignal: () => router.history,
-    lostClusterId: () => (router.isConnected ? 0n : router.clusterId),
-    closing: closing.signal,
-    closed: closed.signal,
-    cleanUps: new Set(),
-    encoding: new KeyTurns(),
-    leasing: new KeyTurns(),
-    prefix: '',
-  };
-  const close = async (): Promise<void> => {
-    const stopped = new KvorumError(ErrorCode.Stopped, 'the client is closed');
-    closing.abort(stopped);
-    if (runtime.cleanUps.size > 0 && router.isConnected) await awaitCleanUps(lifetime);
-    disconnect();
-    closed.abort(stopped);
-  };
-  const lifetime = { [RUNTIME]: runtime, close };
-  return lifetime;
+/** Like `connect`, with another transport, clock or random source. */
+export function connectIn(
+  environment: Partial<ClientEnvironment>,
+  options: GivenOptions,
+): ConnectedClient {
+  const client = createClient(resolveOptions(options, process.env), environment, true);
+  warnOfRestores(client);
+  return complete(client);
 }
 
-type KeyRequests = Pick<Client, 'put' | 'get' | 'range' | 'delete' | 'pages'>;
-
-function keyRequests(parts: ClientParts): KeyRequests {
-  const { send } = parts;
-  return {
-    put: (key, value, callOptions = {}) =>
-      send(callOptions, () => ({ type: FrameType.Put, body: putRequest(key, value, callOptions) })),
-    get: (key, callOptions = {}) =>
-      send(
-        callOptions,
-        () => ({ type: FrameType.Range, body: rangeRequest(key, callOptions) }),
-        undefined,
-        firstPair,
-      ),
-    range: (key, callOptions = {}) => readRange({ send }, key, callOptions),
-    delete: (key, callOptions = {}) =>
-      send(callOptions, () => ({
-        type: FrameType.DeleteRange,
-        body: deleteRequest(key, callOptions),
-      })),
-    pages: (key, callOptions = {}) => readPages(parts, key, callOptions),
+function warnOfRestores(client: Client): void {
+  const onRestored = (): void => {
+    const what = `the cluster at ${client.endpoints.join()} was restored or recovered by force`;
+    warn(`${what}: this client continues there without its leases and locks`, 'KVORUM_RESTORED');
+    warnOfRestores(client);
   };
+  runtimeOf(client).restoredSignal().addEventListener('abort', onRestored, { once: true });
 }
 
-type TxnRequests = Pick<Client, 'txn' | 'compareAndSwap' | 'compareAndDelete'>;
-
-function txnRequests({ send }: ClientParts): TxnRequests {
-  const asTxn = (body: TxnRequest) => ({ type: FrameType.Txn, body });
-  return {
-    txn: (transaction, callOptions = {}) => send(callOptions, () => asTxn(txnRequest(transaction))),
-    compareAndSwap: async (key, expected, value, callOptions = {}) => {
-      const build = () => {
-        const request = putRequest(key, value, callOptions);
-        return asTxn(swapRequest(key, expected, { kind: OpKind.Put, request }));
+function complete(base: Client): ConnectedClient {
+  const runtime = runtimeOf(base);
+  const requests = { ...checkCalls({ ...base, ...orderedWrites(base) }), [RUNTIME]: runtime };
+  const client: ConnectedClient = {
+    ...requests,
+    namespace: (prefix) => {
+      checkType('namespace: prefix', TYPES.bytes, prefix);
+      if (prefix.length === 0) return client;
+      const bytes = copyBytes(prefix);
+      const inner = {
+        [RUNTIME]: { ...runtime, prefix: runtime.prefix + bytes.toString('latin1') },
       };
-      return swapReply(await send(callOptions, build));
+      return complete({ ...base, ...namespacedMethods(base, bytes), ...inner });
     },
-    compareAndDelete: async (key, expected, callOptions = {}) => {
-      const build = () => {
-        const request = deleteRequest(key, {});
-        return asTxn(swapRequest(key, expected, { kind: OpKind.DeleteRange, request }));
-      };
-      return swapReply(await send(callOptions, build));
+    text: (prefix = '', ...extra) => {
+      checkNoOptions('text', extra);
+      return createCollection(client, prefix, TEXT_CODEC);
     },
+    json: <T>(prefix = '', options: JsonOptions<T> = {}) => {
+      checkOptions('json', options, { schema: TYPES.schema });
+      return createCollection(client, prefix, jsonCodec(options.schema));
+    },
+    collection: (prefix, codec) => {
+      checkType('collection: codec.encode', TYPES.function, codec?.encode);
+      checkType('collection: codec.decode', TYPES.function, codec?.decode);
+      return createCollection(client, prefix, codec);
+    },
+    transaction: () => createTransactionBuilder(client),
+    workQueue: (name, options = {}) => createWorkQueue(client, name, options),
+    lock: async (name, options = {}) => {
+      checkOptions('lock', options, ACQUIRE_FIELDS);
+      return await acquireLock(client, name, options, options.signal);
+    },
+    tryLock: async (name, options = {}) => {
+      checkOptions('tryLock', options, ACQUIRE_FIELDS);
+      return await tryAcquireLock(client, name, options, options.signal);
+    },
+    campaign: async (name, value, options = {}) => {
+      checkOptions('campaign', options, ACQUIRE_FIELDS);
+      return await campaign(client, name, value, options, options.signal);
+    },
+    [Symbol.asyncDispose]: base.close,
   };
-}
-
-type WatchRequests = Pick<Client, 'watch' | 'history'>;
-
-function watchRequests({ clock, router, send }: ClientParts): WatchRequests {
-  const watch = (key: Bytes, callOptions: WatchOptions = {}) => {
-    const only =
-      callOptions.endpoint === undefined ? undefined : parseEndpoint(callOptions.endpoint);
-    return new IterableWatch({
-      router,
-      request: watchRequest(key, callOptions),
-      only,
-      signal: callOptions.signal,
-    });
-  };
-  return {
-    watch,
-    history: (key, callOptions = {}) => readHistory({ send, watch, clock }, key, callOptions),
-  };
-}
-
-type LeaseRequests = Pick<
-  CoreClient,
-  | 'grantLease'
-  | 'revokeLease'
-  | 'keepAliveLease'
-  | 'leaseTimeToLive'
-  | 'leases'
-  | 'holdLease'
-  | 'adoptLease'
-  | 'keepLease'
->;
-
-function leaseRequests(parts: ClientParts): LeaseRequests {
-  const { clock, router, send, keeper } = parts;
-  const grantLease: Client['grantLease'] = (ttlSeconds, callOptions = {}) => {
-    const build = () => ({
-      type: FrameType.LeaseGrant,
-      body: grantRequest(ttlSeconds, callOptions),
-    });
-    return reversibly(
-      parts,
-      callOptions.signal,
-      (signal) => send({ ...callOptions, signal }, build),
-      ({ id }, call) => revoke(send, id, call),
-    );
-  };
-  const keepAliveLease: Client['keepAliveLease'] = (id, callOptions = {}) =>
-    send(callOptions, () => ({ type: FrameType.LeaseKeepAlive, body: leaseIdRequest(id) }));
-  const adoptLease: CoreClient['adoptLease'] = async (id, callOptions = {}) => {
-    const sentMs = clock.nowMs();
-    const { ttlSeconds } = await keepAliveLease(id, callOptions);
-    if (ttlSeconds <= 0) throw new KvorumError(ErrorCode.LeaseNotFound);
-    return keeper.keep(id, ttlSeconds, sentMs);
-  };
-  return {
-    grantLease,
-    revokeLease: (id, callOptions = {}) => revoke(send, id, callOptions),
-    keepAliveLease,
-    leaseTimeToLive: (id, callOptions = {}) => {
-      const build = () => ({ ...leaseIdRequest(id), keys: callOptions.keys ?? false });
-      return send(callOptions, () => ({ type: FrameType.LeaseTimeToLive, body: build() }));
-    },
-    leases: (callOptions = {}) => send(callOptions, () => ({ type: FrameType.LeaseList })),
-    holdLease: async (ttlSeconds, callOptions = {}) => {
-      const sentMs = clock.nowMs();
-      const granted = await grantLease(ttlSeconds, callOptions);
-      // After a slow grant the local estimate of the remaining TTL is too low, so renew at once.
-      const isLate = clock.nowMs() - sentMs > (granted.ttlSeconds * 1_000) / RENEWALS_PER_TTL;
-      if (!isLate) return keeper.keep(granted.id, granted.ttlSeconds, sentMs);
-      const { history } = router;
-      return adoptLease(granted.id, callOptions).catch((error: unknown) => {
-        const isCancelled = callOptions.signal?.aborted === true;
-        if (isCancelled) void cleanUp(parts, [history], (call) => revoke(send, granted.id, call));
-        throw error;
-      });
-    },
-    adoptLease,
-    keepLease: adoptLease,
-  };
-}
-
-type ClusterRequests = Pick<
-  CommandClient,
-  | 'compact'
-  | 'defragment'
-  | 'status'
-  | 'standing'
-  | 'times'
-  | 'copy'
-  | 'hashKv'
-  | 'metrics'
-  | 'setLogLevel'
-  | 'logTail'
-  | 'alarms'
-  | 'disarmAlarm'
-  | 'downgrade'
-  | 'sessions'
-  | 'endSession'
-  | 'moveLeader'
->;
-
-function clusterRequests({ send }: ClientParts): ClusterRequests {
-  return {
-    compact: (revision, callOptions = {}) =>
-      send(callOptions, () => ({
-        type: FrameType.Compact,
-        body: compactRequest(revision, callOptions),
-      })),
-    defragment: ({ endpoint, timeoutMs = DEFRAG_TIMEOUT_MS, signal } = {}) =>
-      send({ timeoutMs, signal }, () => ({ type: FrameType.Defragment }), endpoint),
-    status: (callOptions = {}) =>
-      send(callOptions, () => ({ type: FrameType.Status }), callOptions.endpoint),
-    standing: (callOptions = {}) =>
-      send(callOptions, () => ({ type: FrameType.Standing }), callOptions.endpoint),
-    times: (body, callOptions = {}) => send(callOptions, () => ({ type: FrameType.Times, body })),
-    copy: (body, callOptions = {}) => send(callOptions, () => ({ type: FrameType.Copy, body })),
-    metrics: (callOptions = {}) =>
-      send(callOptions, () => ({ type: FrameType.Metrics }), callOptions.endpoint),
-    setLogLevel: (level, callOptions = {}) => {
-      const body = { level };
-      return send(callOptions, () => ({ type: FrameType.LogLevel, body }), callOptions.endpoint);
-    },
-    logTail: (callOptions = {}) =>
-      send(callOptions, () => ({ type: FrameType.LogTail }), callOptions.endpoint),
-    hashKv: (callOptions = {}) => {
-      const build = () => ({ revision: integer('revision', callOptions.revision) });
-      const request = () => ({ type: FrameType.HashKv, body: build() }) as const;
-      return send(callOptions, request, callOptions.endpoint);
-    },
-    alarms: (callOptions = {}) => send(callOptions, () => ({ type: FrameType.AlarmList })),
-    disarmAlarm: (alarm, callOptions = {}) => {
-      const body = { ...alarm, action: AlarmAction.Disarm };
-      return send(callOptions, () => ({ type: FrameType.AlarmSet, body }));
-    },
-    downgrade: (body, callOptions = {}) =>
-      send(callOptions, () => ({ type: FrameType.Downgrade, body })),
-    sessions: (callOptions = {}) => {
-      const build = () => ({ from: integer('from', callOptions.from) });
-      const request = () => ({ type: FrameType.SessionList, body: build() }) as const;
-      return send(callOptions, request, callOptions.endpoint);
-    },
-    endSession: (id, callOptions = {}) => {
-      const build = () => ({ session: integer('session', id) });
-      return send(callOptions, () => ({ type: FrameType.SessionEnd, body: build() }));
-    },
-    moveLeader: (target, callOptions = {}) =>
-      send(callOptions, () => ({ type: FrameType.MoveLeader, body: moveLeaderRequest(target) })),
-  };
-}
-
-type ClientRequests = Pick<
-  CommandClient,
-  'clients' | 'disconnectClients' | 'blockClients' | 'unblockClients'
->;
-
-function clientRequests({ send }: ClientParts): ClientRequests {
-  return {
-    clients: (callOptions = {}) => send(callOptions, () => clientsRequest(callOptions)),
-    disconnectClients: (selector, callOptions = {}) =>
-      send(callOptions, () => controlRequest('disconnect', selector)),
-    blockClients: (selector, seconds, callOptions = {}) =>
-      send(callOptions, () => controlRequest('block', selector, seconds)),
-    unblockClients: (selector, callOptions = {}) =>
-      send(callOptions, () => controlRequest('unblock', selector)),
-  };
-}
-
-function revoke(
-  send: SendRequest,
-  id: bigint,
-  callOptions: CallOptions,
-): Promise<LeaseRevokeReply> {
-  return send(callOptions, () => ({ type: FrameType.LeaseRevoke, body: leaseIdRequest(id) }));
-}
-
-function leaseIdRequest(id: bigint): LeaseKeepAliveRequest {
-  return { id: leaseOf(id) };
-}
-
-function credentialsFromOptions(options: ClientOptions): Credentials | undefined {
-  const { user, password, token, refreshToken } = options;
-  if (token !== undefined) return tokenCredentials(token, refreshToken);
-  if (refreshToken) {
-    throw new KvorumError(
-      ErrorCode.AuthFailed,
-      'refreshToken needs the option token to start with',
-    );
-  }
-  if (user === undefined) return undefined;
-  if (password === undefined) {
-    throw new KvorumError(ErrorCode.AuthFailed, `a password is required for user ${user}`);
-  }
-  checkPassword(password);
-  return credentialsOf({
-    method: LoginMethod.Password,
-    user,
-    password,
-    origin: '',
-    wantsToken: false,
-  });
-}
-
-function parseEndpoints(texts: readonly string[]): readonly Endpoint[] {
-  if (texts.length === 0)
-    throw new KvorumError(ErrorCode.BadEndpoint, 'at least one endpoint is required');
-  if (texts.length > ENDPOINTS_MAX) {
-    const reason = `${texts.length} endpoints exceed the limit of ${ENDPOINTS_MAX}`;
-    throw new KvorumError(ErrorCode.BadEndpoint, reason);
-  }
-  const byName = new Map<string, Endpoint>();
-  for (const endpoint of texts.map(parseEndpoint)) byName.set(endpoint.name, endpoint);
-  return [...byName.values()];
-}
-
-function firstPair({ kvs }: RangeReply): KeyValue | undefined {
-  return kvs[0];
+  return client;
 }

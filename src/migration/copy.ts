@@ -1,5 +1,6 @@
 /** Writes to a kvorum cluster that is a read-only copy (include/copy.ts). */
 
+import type { OperatorClient } from '../../include/client.ts';
 import {
   COPY_CHANGES_MAX,
   CopyAction,
@@ -10,7 +11,6 @@ import {
 import { type CopyReply, ErrorCode } from '../../include/rpc.ts';
 import { assert } from '../base/assert.ts';
 import { hasCode } from '../base/errors.ts';
-import type { CommandClient } from '../client/command-client.ts';
 import { txnRequest } from '../client/requests/transactions.ts';
 import { continuesVersions, withoutAbsentKeys } from './compacted-revision.ts';
 import { MigrationError } from './errors.ts';
@@ -23,7 +23,7 @@ const IN_FLIGHT_BYTES_MAX = 512 * 1024;
 
 /** Starts a new epoch if the cluster is a copy. Returns undefined if it never was one. */
 export async function claimCopy(
-  client: CommandClient,
+  client: OperatorClient,
   action: typeof CopyAction.Claim | typeof CopyAction.Demote,
 ): Promise<CopyReply | undefined> {
   const reply = await client.copy({ action, epoch: 0 });
@@ -35,10 +35,10 @@ export class CopyWriter implements Writer {
   revision: number;
   /** The source's revisions up to this one may lack changes. */
   compactedUpTo = 0;
-  readonly #client: CommandClient;
+  readonly #client: OperatorClient;
   readonly #epoch: number;
 
-  constructor(client: CommandClient, { revision, epoch, phase }: CopyReply) {
+  constructor(client: OperatorClient, { revision, epoch, phase }: CopyReply) {
     assert(phase === CopyPhase.Following, 'only a read-only copy gets a writer', phase);
     this.revision = revision;
     this.#client = client;

@@ -3,14 +3,13 @@
  * prove that. The guide lists what only the operator can check.
  */
 
-import type { Client } from '../../include/client.ts';
+import type { Client, OperatorClient } from '../../include/client.ts';
 import { ALARM_KIND_NAMES } from '../../include/kvstore.ts';
 import type { TlsFiles } from '../../include/server.ts';
 import { formatByteSize } from '../base/byte-size.ts';
 import { messageOf } from '../base/errors.ts';
 import { type HttpRequest, sendHttpRequest } from '../base/http-client.ts';
 import { shownUrls } from '../base/member-urls.ts';
-import type { CommandClient } from '../client/command-client.ts';
 import { surveyMembers } from '../client/operations/survey.ts';
 import { ClusterService } from '../etcd/schema/cluster.ts';
 import { MigrationError } from './errors.ts';
@@ -27,7 +26,7 @@ const MIB = 1024 * 1024;
 
 /** How to reach kvorum: natively, and at the client URLs of its members. */
 export type KvorumAccess = {
-  readonly client: CommandClient;
+  readonly client: OperatorClient;
   readonly scheme: 'http' | 'https';
   readonly files: TlsFiles;
 };

@@ -4,7 +4,7 @@ import type { ClusterMember, CreateNodeOptions, EmbeddedNode } from '../../inclu
 import { NO_LOG } from '../../include/log.ts';
 import type { ServerConfig } from '../../include/server.ts';
 import { createSystemClock } from '../base/clock.ts';
-import { connect } from '../client/library.ts';
+import { connectIn } from '../client/connect.ts';
 import { parseEndpoint } from '../client/routing/endpoint.ts';
 import { openMemberTransport } from '../client/routing/member-transport.ts';
 import { nodeOf, parseNodesConf } from '../node/peers/nodes-conf.ts';
@@ -38,7 +38,7 @@ export async function startEmbedded(options: CreateNodeOptions): Promise<Embedde
   return {
     id: server.id,
     client: (clientOptions = {}) =>
-      connect({ ...clientOptions, endpoints: [endpoint] }, { openStream: dialer.open }),
+      connectIn({ openStream: dialer.open }, { ...clientOptions, endpoints: [endpoint] }),
     stop: async () => {
       await server.stop();
       dialer.close();

@@ -3,7 +3,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { ConnectedClient, ConnectOptions } from '../../include/connected-client.ts';
+import type { ConnectedClient, ConnectOptions } from '../../include/client.ts';
 import { type Log, NO_LOG } from '../../include/log.ts';
 import { type NodeId, Role } from '../../include/node.ts';
 import { PROTOCOL_VERSION } from '../../include/rpc.ts';

@@ -9,7 +9,7 @@ import { BACKUP_STALL_MS_MAX } from '../../include/backup.ts';
 import { NO_LOG } from '../../include/log.ts';
 import { createSystemClock } from '../../src/base/clock.ts';
 import { memoryBudget } from '../../src/base/memory.ts';
-import { connect } from '../../src/client/connect.ts';
+import { createClient } from '../../src/client/create-client.ts';
 import { readServerSettings } from '../../src/commands/server/flags.ts';
 import { ChangeFeed } from '../../src/node/change-feed.ts';
 import { Backups } from '../../src/server/backup/backups.ts';
@@ -58,7 +58,7 @@ const server = await startServer(
   { log, isEmbedded: true, onFatal: throwUncaught },
 );
 const endpoint = `127.0.0.1:${port}`;
-const client = connect({ endpoints: [endpoint], requestTimeoutMs: 60_000 });
+const client = createClient({ endpoints: [endpoint], requestTimeoutMs: 60_000 });
 const operator = new Operator(home, {
   ...environment,
   KVORUM_ENDPOINTS: endpoint,

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { connect as connectHttp2 } from 'node:http2';
 import { connect } from 'node:net';
 import t from 'tap';
-import { connect as connectNative } from '../../src/client/connect.ts';
+import { createClient } from '../../src/client/create-client.ts';
 import { startAsEtcd, urlOf } from '../support/conformance/servers.ts';
 import { freePorts } from '../support/free-ports.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
@@ -37,7 +37,7 @@ t.test('the limit and keepalive flags of etcd take effect', async (t) => {
     ask('kv/put', { key, value: Buffer.alloc(bytes, 1).toString('base64') });
   t.equal(await put(3_999_000), 'fine');
   t.equal(await put(4_000_000), 'etcdserver: request is too large');
-  const native = connectNative({ endpoints: [`127.0.0.1:${client}`], requestBytesMax: 4_000_000 });
+  const native = createClient({ endpoints: [`127.0.0.1:${client}`], requestBytesMax: 4_000_000 });
   t.ok(await native.put('a', Buffer.alloc(3_999_000)), 'a native client can use the limit too');
   await native.close();
 

@@ -6,7 +6,7 @@
 import t from 'tap';
 import { Role } from '../../include/node.ts';
 import { PROTOCOL_VERSION } from '../../include/rpc.ts';
-import { connect } from '../../src/client/connect.ts';
+import { createClient } from '../../src/client/create-client.ts';
 import { findLost, startLoad } from '../support/cluster/load.ts';
 import { Operator } from '../support/cluster/operator.ts';
 import { createCluster } from '../support/cluster/processes.ts';
@@ -131,7 +131,7 @@ t.test('the commands show zones, priorities, round-trip times and the risk', asy
 });
 
 t.test('a client reads and watches in its zone, and elsewhere once that is gone', async (t) => {
-  const western = connect({
+  const western = createClient({
     endpoints: [clientUrl(0)],
     zone: 'west',
     requestTimeoutMs: REQUEST_MS,

@@ -12,7 +12,7 @@
 import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import t, { type Test } from 'tap';
-import { connect } from '../../src/client/connect.ts';
+import { createClient } from '../../src/client/create-client.ts';
 import { Child } from '../support/child.ts';
 import { freePorts } from '../support/free-ports.ts';
 import { garble, PRECIOUS } from '../support/node/garble.ts';
@@ -123,7 +123,7 @@ class Stage {
 
   /** Waits until the running nodes reach all members, including one that has just joined. */
   async #untilReached(): Promise<void> {
-    const client = connect({ endpoints: ENDPOINTS.map((place) => this.here(place)) });
+    const client = createClient({ endpoints: ENDPOINTS.map((place) => this.here(place)) });
     const areReached = async (): Promise<boolean> => {
       const asked = ENDPOINTS.map((place) => client.status({ endpoint: this.here(place) }));
       const told = await Promise.allSettled(asked);
@@ -151,7 +151,7 @@ class Stage {
     await this.stop('SIGTERM');
     for (const id of [1, 2]) await garble(join(this.#directory, 'lib/kvorum', String(id)), id);
     await this.startNodes('--corrupt-check-time=1s');
-    const client = connect({ endpoints: ENDPOINTS.map((place) => this.here(place)) });
+    const client = createClient({ endpoints: ENDPOINTS.map((place) => this.here(place)) });
     await until(async () => (await client.alarms()).alarms.length >= 3);
     await client.close();
   }

@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { createSystemClock } from '../../src/base/clock.ts';
-import { connect } from '../../src/client/connect.ts';
+import { createClient } from '../../src/client/create-client.ts';
 import { checkWayBack } from '../../src/migration/runner.ts';
 import { Task } from '../../src/migration/task.ts';
 import { Child } from '../support/child.ts';
@@ -48,7 +48,10 @@ t.test("Patroni's client and a native one lose no write", needs('patroni'), asyn
   await site.startCopy();
   await site.run(guideBlock('--cutover'));
   const { caFile: trustedCaFile, ...identity } = site.files('app');
-  const client = connect({ endpoints: site.urls('kvorum'), tls: { trustedCaFile, ...identity } });
+  const client = createClient({
+    endpoints: site.urls('kvorum'),
+    tls: { trustedCaFile, ...identity },
+  });
   t.teardown(() => client.close());
   const native = startWriter(t, async (number) => {
     const { revision } = await client.put(`native/${number}`, 'value');
@@ -119,7 +122,7 @@ t.test('kvorum is not compared with itself', async (t) => {
 t.test('the comparison fails if etcd loses a key after its snapshot', async (t) => {
   const pair = await startPair(t, ['put a 1', 'fence enable']);
   const etcd = connectEtcd(t, pair.etcd);
-  const client = connect({ endpoints: [pair.endpoint] });
+  const client = createClient({ endpoints: [pair.endpoint] });
   t.teardown(() => client.close());
   const snapshot: typeof client.snapshot = async (...args) => {
     await etcd.write([remove('a')]);

@@ -17,7 +17,7 @@ import { join, resolve } from 'node:path';
 import type { Client, TlsClientSettings } from '../../include/client.ts';
 import { ROOT } from '../../include/kvstore.ts';
 import { assert } from '../../src/base/assert.ts';
-import { connect } from '../../src/client/connect.ts';
+import { createClient } from '../../src/client/create-client.ts';
 import { Cleanup } from '../support/chaos/cleanup.ts';
 import {
   startHandshakeFlood,
@@ -96,8 +96,8 @@ async function measure(flood: Flood): Promise<void> {
   });
   node.start();
   const how = { endpoints: [endpoint], tls, requestTimeoutMs: 60_000 };
-  const login = flood === 'logins' ? await guard(connect(how)) : {};
-  const client = connect({ ...how, ...login });
+  const login = flood === 'logins' ? await guard(createClient(how)) : {};
+  const client = createClient({ ...how, ...login });
   await client.put('key', 'value');
   const calm: number[] = [];
   const under: number[] = [];
@@ -160,7 +160,7 @@ async function startAttack(
   };
 }
 
-async function countPuts(client: ReturnType<typeof connect>): Promise<number> {
+async function countPuts(client: ReturnType<typeof createClient>): Promise<number> {
   const endMs = performance.now() + WINDOW_MS;
   let count = 0;
   const work = async (): Promise<void> => {

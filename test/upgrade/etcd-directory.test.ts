@@ -3,7 +3,7 @@
 import t from 'tap';
 import { DowngradeAction } from '../../include/kvstore.ts';
 import { PROTOCOL_VERSION } from '../../include/rpc.ts';
-import { connect } from '../../src/client/connect.ts';
+import { createClient } from '../../src/client/create-client.ts';
 import { Site } from '../support/differential/deployments/site.ts';
 import { freePorts } from '../support/free-ports.ts';
 import { RELEASES } from '../support/released/releases.ts';
@@ -19,7 +19,7 @@ const flags = `--name=m --data-dir=m
 t.setTimeout(600_000);
 
 async function enableDowngrade(port: number): Promise<void> {
-  const client = connect({ endpoints: [`127.0.0.1:${port}`], requestTimeoutMs: 120_000 });
+  const client = createClient({ endpoints: [`127.0.0.1:${port}`], requestTimeoutMs: 120_000 });
   const untilVersion = async (version: number): Promise<void> => {
     await until(async () => (await client.status()).clusterVersion === version);
   };

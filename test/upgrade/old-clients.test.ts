@@ -13,16 +13,30 @@ import {
 } from '../support/cluster/processes.ts';
 import { exportedNames } from '../support/released/exported-names.ts';
 import { PREVIOUS } from '../support/released/releases.ts';
+import { isRemoved } from '../support/released/removed-exports.ts';
 import { needsHistory, ROOT, type Unpacked, unpackRelease } from '../support/upgrade/releases.ts';
 
 /** Objects that only kvorum creates. They gain members, so a program's own copy is not checked. */
-const HANDLES = ['Client', 'EmbeddedNode', 'Raft'];
+const HANDLES = ['Client', 'ConnectedClient', 'OperatorClient', 'EmbeddedNode', 'Raft'];
+
+/** Not checked as results: unions that have gained cases, and the state of the Raft core. */
+const NO_RESULTS = ['Raft', 'RaftEvent', 'Ready', 'createRaft', 'ready'];
 
 /**
- * Not checked as results: unions that have gained cases, the state of the Raft core, and Machine,
- * which is only ever an argument.
+ * Not compared: `connect` has one signature now (see CONNECTING), and an Introduction is a
+ * handshake that only kvorum's members exchange.
  */
-const NO_RESULTS = ['Machine', 'Raft', 'RaftEvent', 'Ready', 'createRaft', 'ready'];
+const RESHAPED = ['connect', 'Introduction'];
+
+/** The changes that the changelog names, as edits of the previous release's headers. */
+const UPGRADE: readonly (readonly [file: string, from: RegExp, to: string])[] = [
+  ['client-auth', /readonly askAuth/, 'readonly queryAuth'],
+  ['client', /readonly keepLease/, 'readonly adoptLease'],
+  ['client-values', /readonly client: Client/, 'readonly client: object'],
+  ['client-values', / Client,/, ''],
+  ['client-data', /type (Watcher|HeldLease) =/g, '$& AsyncDisposable &'],
+  ['recipes', /type (HeldLock|Leadership) =/g, '$& AsyncDisposable &'],
+];
 
 t.setTimeout(600_000);
 
@@ -106,7 +120,8 @@ async function compatibilityChecks(directory: string, entry: string): Promise<st
     `import * as New from '${relative(directory, join(ROOT, entry))}';`,
     `type Arguments<T> = { [K in keyof T]: ${swapped}T[K] };`,
   ];
-  for (const name of exportedNames(path)) {
+  for (const name of exportedNames(path).filter((each) => !isRemoved(each))) {
+    if (RESHAPED.includes(name)) continue;
     const [value, isResult] = [values[name], !NO_RESULTS.includes(name)];
     if (value === undefined) {
       const type = name + (typeArguments?.get(name) ?? '');
@@ -121,57 +136,20 @@ async function compatibilityChecks(directory: string, entry: string): Promise<st
   return lines.join('\n');
 }
 
-/** Code that mixes the library's objects with its own. It must compile against both releases. */
-const MOCKING = `
-  // The stub has only the members of the old Client. That of 0.1 lacks the methods that 0.2 added,
-  // so a complete stub stopped compiling in 0.2; there, check a stub that is cast to Client.
-  declare const stub: 'v2' extends keyof Old.Client ? Old.Client : Api.Client;
-  declare const options: Api.ClientOptions;
-  declare const [lease, watcher, held]: [Old.HeldLease, Old.Watcher, Old.HeldLock];
-  const { connect, createLock, createNode } = Api;
-
-  export const typed: Api.Client = stub;
-  export const returned: ReturnType<typeof connect> = stub;
-  export const stubs: (typeof connect)[] = [
-    () => stub,
-    (_options) => stub,
-    (given: Api.ClientOptions) => (given.endpoints.length > 0 ? stub : typed),
-    (...args: Parameters<typeof connect>) => connect({ ...args[0], sessions: false }, args[1]),
-    (given) => connect(given),
-  ];
-  export const factory: (given: Api.ClientOptions) => Api.Client = connect;
-  export const first = (given: Parameters<typeof connect>[0]): string => given.endpoints[0]!;
-
-  export let inferred = connect({ endpoints: ['a:1'] });
-  inferred = stub;
-  export let untyped = connect(JSON.parse('{}'));
-  untyped = stub;
-  ((client = connect(options)) => client)(stub);
-  [options].map((each) => connect(each)).push(stub);
-  export let node = await createNode({ dataDir: 'data' });
-  inferred = node.client();
-  node = { id: 0, client: () => stub, stop: async () => {} };
-
-  [await inferred.holdLease(1)].push(lease);
-  [inferred.watch('a')].push(watcher);
-  [await createLock(inferred, 'a').acquire()].push(held);
-  export const lockStub: typeof createLock = () => ({
-    acquire: async () => held,
-    tryAcquire: async () => held,
-  });
-`;
-
-/** The newer methods need no cast, whichever way the client was created. */
-const EXTENDING = `
+/** Every way to connect gives a ConnectedClient, which is also what a program's `Client` takes. */
+const CONNECTING = `
+  declare const options: Old.ClientOptions;
   for (const client of [
-    connect(),
-    connect('a:1'),
-    connect(['a:1'], { user: 'ann' }),
-    connect({ user: 'ann' }),
-    Api.extendClient(connect(options)),
-    Api.extendClient(node.client()),
+    Api.connect(),
+    Api.connect('a:1'),
+    Api.connect(['a:1'], { user: 'ann' }),
+    Api.connect({ user: 'ann' }),
+    Api.connect(options),
+    (await Api.createNode({ dataDir: 'data' })).client(),
   ]) {
+    client satisfies Api.Client;
     await using lock = await client.namespace('a/').lock('b');
+    await client.setQuota('a/', { hardKeys: 1 });
     // @ts-expect-error: the client is typed, not any
     client.missing(lock);
   }
@@ -179,19 +157,19 @@ const EXTENDING = `
 
 /** Writes the code that must compile into a release's directory, and returns its files. */
 async function writeTypeChecks({ directory }: Unpacked): Promise<string[]> {
+  for (const [name, from, to] of UPGRADE) {
+    const header = join(directory, `include/${name}.ts`);
+    writeFileSync(header, readFileSync(header, 'utf8').replace(from, to));
+  }
   const files: string[] = [];
   for (const entry of ['kvorum', 'raft']) {
     files.push(join(directory, `check-${entry}.ts`));
     writeFileSync(files.at(-1)!, await compatibilityChecks(directory, `src/${entry}.ts`));
   }
   const today = relative(directory, join(ROOT, 'src/kvorum.ts'));
-  const programs = { then: ['./src/kvorum.ts', MOCKING], now: [today, MOCKING + EXTENDING] };
-  for (const [name, [library, code]] of Object.entries(programs)) {
-    const imports = `import type * as Old from './src/kvorum.ts';
-      import * as Api from '${library}';`;
-    files.push(join(directory, `mocking-${name}.ts`));
-    writeFileSync(files.at(-1)!, `${imports}${code}`);
-  }
+  const imports = `import type * as Old from './src/kvorum.ts'; import * as Api from '${today}';`;
+  files.push(join(directory, 'connecting.ts'));
+  writeFileSync(files.at(-1)!, `${imports}${CONNECTING}`);
   return files;
 }
 
@@ -205,8 +183,10 @@ async function checkTypes(t: Test, unpacked: Unpacked): Promise<void> {
   const tsc = join(ROOT, 'node_modules/.bin/tsc');
   // Each further checker would resolve the shared types again, in memory of its own.
   const args = ['-p', project, '--checkers', '1'];
-  const { status, stdout } = spawnSync(tsc, args, { encoding: 'utf8' });
-  t.strictSame({ status, stdout }, { status: 0, stdout: '' });
+  const { stdout, stderr, signal } = spawnSync(tsc, args, { encoding: 'utf8' });
+  // The release's own source no longer matches its edited headers.
+  const errors = stdout.split(/^(?=\S)/m).filter((error) => !/^\S*\/release\/src\/|^$/.test(error));
+  t.strictSame({ errors, stderr, signal }, { errors: [], stderr: '', signal: null });
 }
 
 t.test(`programs of ${PREVIOUS} still work`, needsHistory(), async (t) => {

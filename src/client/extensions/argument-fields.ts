@@ -1,8 +1,13 @@
-/** Checks the arguments, other than options and transactions, that have optional fields. */
+/** Checks the arguments, other than options, that have optional fields. */
 
-import type { MemberChange, MemberUpdate, NewMember } from '../../../include/client.ts';
+import type {
+  MemberChange,
+  MemberUpdate,
+  NewMember,
+  Transaction,
+} from '../../../include/client.ts';
 import { checkFields, checkType, type Fields, TYPES } from '../requests/argument-checks.ts';
-import { COMPARISON_FIELDS } from './check-transaction.ts';
+import { COMPARISON_FIELDS, checkTransaction } from './check-transaction.ts';
 
 const { array, boolean, number, object, string } = TYPES;
 
@@ -21,6 +26,7 @@ const NEW_MEMBER_FIELDS: Fields<NewMember> = { ...UPDATE_FIELDS, isLearner: bool
 
 /** The check of a method's arguments. @throws KvorumError FrameMalformed */
 export const ARGUMENT_CHECKS: Readonly<Record<string, (args: readonly unknown[]) => void>> = {
+  txn: ([transaction]) => checkTransaction(transaction as Transaction),
   compareAndSwap: ([, expected]) => checkExpected(expected),
   compareAndDelete: ([, expected]) => checkExpected(expected),
   addMember: ([member]) => checkFields('addMember: member', member, NEW_MEMBER_FIELDS),

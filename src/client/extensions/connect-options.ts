@@ -2,10 +2,11 @@
 
 import {
   type ClientOptions,
+  type ConnectOptions,
   ENDPOINT_DEFAULT,
+  type Endpoints,
   type TlsClientSettings,
 } from '../../../include/client.ts';
-import type { ConnectOptions, Endpoints } from '../../../include/connected-client.ts';
 import { parseGoBoolean } from '../../base/go-boolean.ts';
 import { parseByteSize, parseDuration } from '../../base/quantities.ts';
 import { misspeltVariables } from '../../base/suggestions.ts';
@@ -15,6 +16,7 @@ import {
   type Fields,
   type FieldType,
   invalidArgument,
+  knownOptions,
   TYPES,
 } from '../requests/argument-checks.ts';
 
@@ -76,17 +78,13 @@ const VARIABLE_NAMES: readonly string[] = [
   'KVORUM_PASSWORD',
 ];
 
-/**
- * Copies the options of `connect({ endpoints })` into a plain object. Programs written for 0.2 may
- * pass `tls: true`, or options that are inherited or are getters of a class.
- */
-export function plainOptions(given: object): object {
-  const plain: Record<string, unknown> = { ...given };
-  for (const name of Object.keys(CONNECT_FIELDS)) {
-    if (name in given) plain[name] = Reflect.get(given, name);
-  }
-  if (plain.tls === true) plain.tls = {};
-  return plain;
+/** Checks the options, and returns those that are set. @throws KvorumError FrameMalformed */
+export function givenOptions(options: GivenOptions): GivenOptions {
+  const given = knownOptions('connect', options, CONNECT_FIELDS);
+  // Null endpoints do not count as omitted, which would select the cluster of the variables.
+  if (options.endpoints !== undefined)
+    checkType('connect: endpoints', ENDPOINTS, options.endpoints);
+  return given;
 }
 
 /**
@@ -95,23 +93,19 @@ export function plainOptions(given: object): object {
  *
  * @throws KvorumError FrameMalformed
  */
-export function resolveOptions(given: GivenOptions, variables: Variables): ClientOptions {
-  checkFields('connect: options', given, CONNECT_FIELDS);
+export function resolveOptions(options: GivenOptions, variables: Variables): ClientOptions {
+  const given = givenOptions(options);
   checkFields('connect: options.tls', given.tls ?? {}, TLS_FIELDS);
   const { endpoints } = given;
-  if (endpoints !== undefined) {
-    checkType('connect: endpoints', ENDPOINTS, endpoints);
-    return { ...given, endpoints: listOf(endpoints) };
-  }
+  if (endpoints !== undefined) return { ...given, endpoints: listOf(endpoints) };
   for (const [name, meant] of misspeltVariables(variables, VARIABLE_NAMES)) {
     // Beside the right one, the variable is the application's own.
     if (variables[meant]) continue;
     throw invalidArgument(`connect: unknown variable ${name}; did you mean ${meant}?`);
   }
-  const defined = Object.entries(given).filter(([, value]) => value !== undefined);
   const hasIdentity = given.user !== undefined || given.token !== undefined;
   const identity = hasIdentity ? { password: variables.KVORUM_PASSWORD } : readIdentity(variables);
-  const merged = { ...readConnection(variables), ...identity, ...Object.fromEntries(defined) };
+  const merged = { ...readConnection(variables), ...identity, ...given };
   // An option that is undefined has its default.
   return merged as ClientOptions;
 }

@@ -1,6 +1,6 @@
 /** The position and the fields of the options of each client method that returns a promise. */
 
-import type { AdminRequests, CoreClient, V2Requests } from '../../../include/client.ts';
+import type { Client, V2Requests } from '../../../include/client.ts';
 import { type Fields, TYPES } from '../requests/argument-checks.ts';
 import {
   CALL_FIELDS,
@@ -22,18 +22,9 @@ function after(position: number, fields: Fields = {}): OptionsArgument {
 }
 
 /** The members of a client that need other handling. */
-type Special =
-  | 'adoptLease'
-  | 'queryAuth'
-  | 'endpoints'
-  | 'v2'
-  | 'watch'
-  | 'pages'
-  | 'history'
-  | 'hashPassword'
-  | 'close';
+type Special = 'endpoints' | 'v2' | 'watch' | 'pages' | 'history' | 'hashPassword' | 'close';
 
-type MethodName = Exclude<keyof CoreClient, Special> | keyof AdminRequests;
+type MethodName = Exclude<keyof Client, Special>;
 
 const NODE_FIELDS = { endpoint: string };
 const FORCE_FIELDS = { force: boolean };
@@ -48,7 +39,7 @@ export const METHOD_OPTIONS: Readonly<Record<MethodName, OptionsArgument>> = {
   compareAndDelete: after(2),
   grantLease: after(1, { id: lease }),
   holdLease: after(1, { id: lease }),
-  keepLease: after(1),
+  adoptLease: after(1),
   revokeLease: after(1),
   keepAliveLease: after(1),
   leaseTimeToLive: after(1, { keys: boolean }),
@@ -116,7 +107,7 @@ export const METHOD_OPTIONS: Readonly<Record<MethodName, OptionsArgument>> = {
   filterRanges: after(2),
   logIn: after(2),
   changeAuth: after(1),
-  askAuth: after(1),
+  queryAuth: after(1),
 };
 
 const V2_POST_FIELDS = { directory: boolean, ttlSeconds: number };

@@ -72,20 +72,14 @@ const TO_LOG: PropertyDescriptor = {
   },
 };
 
-/** Prepares a result for the application. Returns the same object. */
-export type Present = <Result>(result: Result) => Result;
-
-/** Makes a result readable in console.log only. */
-export const makeLoggable: Present = (result) => {
-  if (result instanceof Object) Reflect.defineProperty(result, INSPECT, TO_LOG);
+/** Makes a result readable, as well as the pairs and events in it. Returns the same object. */
+export function makeReadable<Result>(result: Result): Result {
+  if (result instanceof Object) {
+    Reflect.defineProperty(result, INSPECT, TO_LOG);
+    addToJson(result as Parts);
+  }
   return result;
-};
-
-/** Makes a result readable in both, as well as the pairs and events in it. */
-export const makeReadable: Present = (result) => {
-  if (result instanceof Object) addToJson(makeLoggable(result) as Parts);
-  return result;
-};
+}
 
 /**
  * Adding a property costs about as much as decoding a pair, so the parts of a result get only

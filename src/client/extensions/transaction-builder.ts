@@ -1,13 +1,17 @@
-/** The transaction builder. See TransactionBuilder in include/connected-client.ts. */
+/** The transaction builder. See TransactionBuilder in include/client-transactions.ts. */
 
-import type { Bytes, CallOptions, Client, Condition, Operation } from '../../../include/client.ts';
-import type { TypedKey } from '../../../include/client-values.ts';
 import type {
   AnyKey,
+  Bytes,
+  CallOptions,
+  Client,
+  Condition,
   KeyTest,
+  Operation,
   TransactionBuilder,
   TransactionOutcome,
-} from '../../../include/connected-client.ts';
+} from '../../../include/client.ts';
+import type { TypedKey } from '../../../include/client-values.ts';
 import { OpKind, type TxnOpResult } from '../../../include/kvstore.ts';
 import { unlessAborted } from '../../base/abort.ts';
 import { assert } from '../../base/assert.ts';
@@ -67,7 +71,9 @@ class Builder {
     const condition = { ...comparisonOf(test), key: this.#keyOf(key) };
     const isEncoded = isTyped(key) && 'encode' in key && condition.value !== undefined;
     const build: Test = (call) =>
-      isEncoded ? valueConditions(key as TypedKey<unknown>, condition, call) : [condition];
+      isEncoded
+        ? valueConditions(this.#client, key as TypedKey<unknown>, condition, call)
+        : [condition];
     return this.#with({ conditions: [...this.#parts.conditions, build] });
   }
 
@@ -123,7 +129,7 @@ class Builder {
     const build = (steps: readonly Step[]) => Promise.all(steps.map((step) => step.build()));
     checkOptions('txn', options, CALL_FIELDS);
     const signal = options?.signal;
-    const { encoding, prefix } = runtimeOf(this.#client);
+    const { turns, prefix } = runtimeOf(this.#client);
     const names = [...success, ...failure].flatMap(({ written }) =>
       written === undefined ? [] : turnKey(prefix, written.key, written.span),
     );
@@ -131,7 +137,7 @@ class Builder {
       const tests = Promise.all(conditions.map((test) => test(options)));
       return Promise.all([tests, build(success), build(failure)]);
     };
-    const reply = await encoding.take(names, signal, prepare, ([tested, then, otherwise]) => {
+    const reply = await turns.take(names, signal, prepare, ([tested, then, otherwise]) => {
       // The key of a lost holder can still exist with its token, for example after a restore.
       const lost = holders.filter((holder) => holder.lost?.aborted === true);
       const when = [...tested.flat(), ...lost.map(({ key }) => ({ key, createRevision: 0 }))];

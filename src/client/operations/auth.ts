@@ -4,7 +4,6 @@ import type {
   AuthRequests,
   Bytes,
   CallOptions,
-  CoreClient,
   KeySpan,
   NamesReply,
 } from '../../../include/client.ts';
@@ -29,7 +28,7 @@ import { spanOf } from '../requests/key-requests.ts';
 import type { SendRequest } from '../routing/send-request.ts';
 
 /** Creates the client's user and role methods. */
-export function authRequests(send: SendRequest): AuthRequests & Pick<CoreClient, 'queryAuth'> {
+export function authRequests(send: SendRequest): AuthRequests {
   const changeAuth = (body: AuthRequest, options: CallOptions = {}): Promise<AuthReply> =>
     send(options, () => ({ type: FrameType.Auth, body }));
   const queryAuth = (body: AuthQuery, options: CallOptions = {}): Promise<AuthQueryReply> =>
@@ -46,7 +45,6 @@ export function authRequests(send: SendRequest): AuthRequests & Pick<CoreClient,
   return {
     changeAuth,
     queryAuth,
-    askAuth: queryAuth,
     hashPassword,
     logIn: (user, password, options = {}) => {
       const method = LoginMethod.Password;

@@ -23,6 +23,7 @@ import { DeadlineTimer } from '../routing/deadline-timer.ts';
 import type { LinkCall } from '../routing/link.ts';
 import type { Router } from '../routing/router.ts';
 import { bodyOf } from '../routing/send-request.ts';
+import { disposeHeld } from './disposal.ts';
 
 /** Granularity of renewal times. */
 const RENEW_GRAIN_MS = 100;
@@ -31,9 +32,8 @@ const RENEW_GRAIN_MS = 100;
 export const RENEWALS_PER_TTL = 3;
 
 /** A lease that the keeper renews. */
-class KeptLease implements HeldLease {
+class KeptLease {
   readonly id: bigint;
-  readonly ttlSeconds: number;
   /** The TTL granted by the last renewal. */
   ttlMs: number;
   /** When the last successful renewal was sent. */
@@ -47,23 +47,12 @@ class KeptLease implements HeldLease {
   /** Stops listening for the end of the lease's history. */
   stopListening: () => void = () => {};
 
-  readonly #keeper: LeaseKeeper;
-  readonly #history: AbortSignal;
   #abort: AbortController | undefined = undefined;
   #cause: KvorumError | undefined = undefined;
-  readonly #listeners: ((reply: LeaseKeepAliveReply) => void)[] = [];
+  readonly listeners: ((reply: LeaseKeepAliveReply) => void)[] = [];
 
-  constructor(
-    keeper: LeaseKeeper,
-    history: AbortSignal,
-    id: bigint,
-    ttlSeconds: number,
-    renewedMs: number,
-  ) {
-    this.#keeper = keeper;
-    this.#history = history;
+  constructor(id: bigint, ttlSeconds: number, renewedMs: number) {
     this.id = id;
-    this.ttlSeconds = ttlSeconds;
     this.ttlMs = ttlSeconds * 1_000;
     this.renewedMs = renewedMs;
   }
@@ -77,27 +66,9 @@ class KeptLease implements HeldLease {
     return this.#abort.signal;
   }
 
-  onRenewed(listener: (reply: LeaseKeepAliveReply) => void): void {
-    this.#listeners.push(listener);
-  }
-
-  notifyRenewed(reply: LeaseKeepAliveReply): void {
-    for (const listener of this.#listeners) listener(reply);
-  }
-
   notifyLost(cause: KvorumError): void {
     this.#cause = cause;
     this.#abort?.abort(cause);
-  }
-
-  stop(): void {
-    this.#keeper.drop(this);
-  }
-
-  async release(): Promise<void> {
-    this.#keeper.drop(this);
-    // A restored cluster may have given the ID to another lease.
-    if (!this.#history.aborted) await this.#keeper.revoke(this.id);
   }
 }
 
@@ -124,30 +95,35 @@ export class LeaseKeeper {
    */
   keep(id: bigint, ttlSeconds: number, renewedMs: number): HeldLease {
     const { history } = this.#router;
-    const lease = new KeptLease(this, history, id, ttlSeconds, renewedMs);
+    const lease = new KeptLease(id, ttlSeconds, renewedMs);
     lease.stopListening = onAbort(history, () => this.#lose(lease, history.reason));
     this.#kept.add(lease);
     this.#schedule(lease, renewedMs);
-    return lease;
+    const release = async (): Promise<void> => {
+      this.#drop(lease);
+      // A restored cluster may have given the ID to another lease.
+      if (!history.aborted) await this.#revoke(id).catch(unlessGone);
+    };
+    return {
+      id,
+      ttlSeconds,
+      get lost(): AbortSignal {
+        return lease.lost;
+      },
+      onRenewed: (listener) => void lease.listeners.push(listener),
+      release,
+      stop: () => this.#drop(lease),
+      [Symbol.asyncDispose]: () => disposeHeld(lease.lost, release),
+    };
   }
 
   /** Stops renewing a lease. */
-  drop(lease: KeptLease): void {
+  #drop(lease: KeptLease): void {
     this.#kept.delete(lease);
     lease.stopListening();
     if (lease.call !== undefined) this.#router.cancel(lease.call);
     lease.call = undefined;
     if (this.#kept.size === 0) this.#timer.stop();
-  }
-
-  /** Revokes a lease. Succeeds if the lease no longer exists. */
-  async revoke(id: bigint): Promise<void> {
-    try {
-      await this.#revoke(id);
-    } catch (error) {
-      if (!hasCode(error, ErrorCode.LeaseNotFound) && !hasCode(error, ErrorCode.ClusterRestored))
-        throw error;
-    }
   }
 
   /** Stops all renewals and reports every lease as lost. */
@@ -195,7 +171,7 @@ export class LeaseKeeper {
     lease.renewedMs = sentMs;
     lease.rejection = undefined;
     this.#schedule(lease, sentMs);
-    lease.notifyRenewed(renewal);
+    for (const listener of lease.listeners) listener(renewal);
   }
 
   #onFailed(lease: KeptLease, error: KvorumError): void {
@@ -214,7 +190,13 @@ export class LeaseKeeper {
   }
 
   #lose(lease: KeptLease, cause: KvorumError): void {
-    this.drop(lease);
+    this.#drop(lease);
     lease.notifyLost(cause);
   }
+}
+
+/** Throws the error of a revocation, unless the lease no longer exists. */
+function unlessGone(error: unknown): void {
+  if (!hasCode(error, ErrorCode.LeaseNotFound) && !hasCode(error, ErrorCode.ClusterRestored))
+    throw error;
 }

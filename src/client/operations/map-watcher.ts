@@ -2,12 +2,12 @@
 
 import type { WatchEvents, Watcher } from '../../../include/client.ts';
 
-/** Returns a disposable watch that yields the converted batches of `watcher`. */
+/** Returns a watch that yields the converted batches of `watcher`. */
 export function mapWatcher(
   watcher: Watcher,
   convert: (batch: WatchEvents) => WatchEvents,
   onError?: (error: unknown) => never,
-): Watcher & AsyncDisposable {
+): Watcher {
   const close = (): Promise<void> => watcher.close();
   const convertResult = (result: IteratorResult<WatchEvents>): IteratorResult<WatchEvents> =>
     result.done ? result : { done: false, value: convert(result.value) };

@@ -25,9 +25,8 @@ export type Runtime = {
   readonly closed: AbortSignal;
   /** The clean-ups in progress. They never reject. */
   readonly cleanUps: Set<Promise<void>>;
-  /** The writes that encode a value, and those that get a lease. Each passes both in this order. */
-  readonly encoding: KeyTurns;
-  readonly leasing: KeyTurns;
+  /** The writes that first encode a value or get a lease. */
+  readonly turns: KeyTurns;
   /** The namespace's prefix, as Latin-1. */
   readonly prefix: string;
 };
@@ -46,8 +45,7 @@ export function runtimeOf(client: object): Runtime {
     closing: never,
     closed: never,
     cleanUps: new Set(),
-    encoding: new KeyTurns(),
-    leasing: new KeyTurns(),
+    turns: new KeyTurns(),
     prefix: '',
   };
   return fallback;

@@ -115,6 +115,10 @@ export class IterableWatch implements Watcher, WatchSink {
     await this.#end(undefined);
   }
 
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
   onAccepted(next: number): void {
     this.#tokenTimer?.cancel();
     this.#resolveCreated(next);

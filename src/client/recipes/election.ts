@@ -36,7 +36,7 @@ export async function campaign(
   value: Bytes,
   options: HoldOptions,
   signal: AbortSignal | undefined,
-): Promise<Leadership & AsyncDisposable> {
+): Promise<Leadership> {
   const leader = await contend(client, name, value, options, signal);
   const { key, token, revision, lost, leave } = leader;
   const proclaim = (next: Bytes): Promise<void> => leader.replace(copyBytes(next));

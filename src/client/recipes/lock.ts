@@ -28,7 +28,7 @@ export async function acquireLock(
   name: Bytes,
   options: HoldOptions,
   signal: AbortSignal | undefined,
-): Promise<HeldLock & AsyncDisposable> {
+): Promise<HeldLock> {
   return held(await contend(client, name, '', options, signal));
 }
 
@@ -38,12 +38,12 @@ export async function tryAcquireLock(
   name: Bytes,
   options: HoldOptions,
   signal: AbortSignal | undefined,
-): Promise<(HeldLock & AsyncDisposable) | undefined> {
+): Promise<HeldLock | undefined> {
   const contender = await tryContend(client, name, options, signal);
   return contender === undefined ? undefined : held(contender);
 }
 
-function held({ key, token, revision, lost, leave }: Contender): HeldLock & AsyncDisposable {
+function held({ key, token, revision, lost, leave }: Contender): HeldLock {
   const dispose = (): Promise<void> => disposeHeld(lost, leave);
   return { key, token, revision, lost, release: leave, [Symbol.asyncDispose]: dispose };
 }

@@ -5,8 +5,6 @@ import { toBuffer } from '../requests/key-requests.ts';
 
 /** Copies a key or value, so that the caller can modify the original. */
 export function copyBytes(bytes: Bytes): Buffer {
-  // In 0.2 the recipes also took an ArrayBuffer.
-  if (bytes instanceof ArrayBuffer) return Buffer.from(bytes.slice(0));
   return typeof bytes === 'string' ? Buffer.from(bytes) : Buffer.from(toBuffer(bytes));
 }
 

@@ -57,11 +57,11 @@ type Queue<T> = {
 };
 
 /** Creates a handle for a work queue. @param client must support `ttlSeconds` */
-export function createWorkQueue<T>(
+export function createWorkQueue<T, Input>(
   client: Client,
   name: string,
   options: WorkQueueOptions<T>,
-): WorkQueue<T> {
+): WorkQueue<T, Input> {
   checkType('workQueue: name', TYPES.string, name);
   checkOptions('workQueue', options, QUEUE_FIELDS);
   const { ttlSeconds = RECIPE_TTL_SECONDS, attemptsMax = JOB_ATTEMPTS_MAX } = options;
@@ -76,7 +76,7 @@ export function createWorkQueue<T>(
       const { priority = 0, ...call } = knownOptions('add', given, ADD_FIELDS);
       const bytes = await unlessAborted(
         call.signal,
-        typedKey(client, all.job, codec).encode(value),
+        typedKey(client, all.job, codec).encode(value as T),
       );
       return await enqueue(client, Buffer.from(all.job), random, bytes, priority, call);
     },

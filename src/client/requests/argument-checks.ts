@@ -92,9 +92,10 @@ export function knownOptions<Options extends object>(
   fields: Fields,
 ): Partial<Options> {
   checkOptions(owner, options, fields);
-  const known = Object.entries(options ?? {}).filter(
-    ([name, value]) => Object.hasOwn(fields, name) && value !== null,
-  );
+  // An option may be inherited, or be a getter of a class.
+  const known = Object.keys(fields)
+    .map((name) => [name, options?.[name as keyof Options]])
+    .filter(([, value]) => value !== undefined && value !== null);
   return Object.fromEntries(known) as Partial<Options>;
 }
 

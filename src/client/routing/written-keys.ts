@@ -106,7 +106,8 @@ export class WrittenKeys<Write> {
   }
 }
 
-function txnSpans<Write>({ success, failure }: TxnRequest, write: Write): Span<Write>[] {
+/** Returns the keys that a transaction may put or delete. */
+export function txnSpans<Write>({ success, failure }: TxnRequest, write: Write): Span<Write>[] {
   return [...success, ...failure].flatMap(({ kind, request }) => {
     if (kind === OpKind.Txn) return txnSpans(request, write);
     if (kind === OpKind.Range) return [];

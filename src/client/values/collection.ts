@@ -88,7 +88,7 @@ export function createCollection<T>(
       }
       return { revision, entries };
     },
-    ...writeMethods(at, codec),
+    ...writeMethods(client, at, codec),
     watch: (options) => {
       const { onInvalid, ...known } = knownOptions('watch', options, CHANGE_FIELDS);
       const watcher = client.watch(prefix, { ...known, prefix: true });
@@ -109,6 +109,7 @@ export function createCollection<T>(
 }
 
 function writeMethods<T>(
+  client: Client,
   at: (key: string) => TypedKey<T>,
   codec: Codec<T>,
 ): Pick<Collection<T>, 'put' | 'create' | 'delete' | 'update'> {
@@ -116,41 +117,43 @@ function writeMethods<T>(
     put: async (name, value, options) => {
       const typed = at(name);
       const known = knownOptions('put', options, WRITE_FIELDS);
-      const put = (bytes: Buffer) => typed.client.put(typed.key, bytes, known);
-      return { revision: (await writeEncoded(typed, value, known.signal, put)).revision };
+      const put = (bytes: Buffer) => client.put(typed.key, bytes, known);
+      return { revision: (await writeEncoded(client, typed, value, known.signal, put)).revision };
     },
     create: async (name, value, options) => {
       const typed = at(name);
       const known = knownOptions('create', options, WRITE_FIELDS);
       const create = (bytes: Buffer) =>
-        typed.client.compareAndSwap(typed.key, { absent: true }, bytes, known);
-      return (await writeEncoded(typed, value, known.signal, create)).succeeded;
+        client.compareAndSwap(typed.key, { absent: true }, bytes, known);
+      return (await writeEncoded(client, typed, value, known.signal, create)).succeeded;
     },
     delete: async (name, options) => {
-      const { client, key } = at(name);
+      const { key } = at(name);
       return (await client.delete(key, knownOptions('delete', options, CALL_FIELDS))).deleted > 0;
     },
     update: async (name, change, options) => {
       checkType('update: the second argument', TYPES.function, change);
       const known = knownOptions('update', options, UPDATE_FIELDS);
-      return await unlessAborted(known.signal, update(at(name), codec, change, known));
+      return await unlessAborted(known.signal, update(client, at(name), codec, change, known));
     },
   };
 }
 
 /** Encodes a value and writes it, ahead of any later write of its key. */
 function writeEncoded<T, Result>(
-  { client, key, encode }: TypedKey<T>,
+  client: Client,
+  { key, encode }: TypedKey<T>,
   value: T,
   signal: AbortSignal | undefined,
   write: (bytes: Buffer) => Promise<Result>,
 ): Promise<Result> {
-  const { encoding, prefix } = runtimeOf(client);
-  return encoding.take([turnKey(prefix, key)], signal, () => encode(value), write);
+  const { turns, prefix } = runtimeOf(client);
+  return turns.take([turnKey(prefix, key)], signal, () => encode(value), write);
 }
 
 /** A conflict means that another writer succeeded, so some caller always makes progress. */
 async function update<T>(
+  client: Client,
   typed: TypedKey<T>,
   codec: Codec<T>,
   change: (current: T | undefined) => T | Promise<T>,
@@ -158,7 +161,7 @@ async function update<T>(
 ): Promise<Updated<T>> {
   if (repairs && !isRaw) throw invalidArgument('the option repair needs raw: true');
   const mode = { isRaw, repairs };
-  const { client, key } = typed;
+  const { key } = typed;
   const { lease: _lease, ttlSeconds: _ttlSeconds, ...call } = options;
   const run = async (current: T | undefined): Promise<T> => {
     call.signal?.throwIfAborted();

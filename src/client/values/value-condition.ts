@@ -3,10 +3,10 @@
  *
  * One value can have many stored forms, which differ in spacing, field order or fields that the
  * schema hides. The key is therefore read first, and its bytes are the operand if they decode to
- * the value. Programs written for 0.3 pass the encoded form, which matches too.
+ * the value. The stored text itself matches too.
  */
 
-import type { Bytes, CallOptions, Condition } from '../../../include/client.ts';
+import type { Bytes, CallOptions, Client, Condition } from '../../../include/client.ts';
 import type { TypedKey } from '../../../include/client-values.ts';
 import { invalidArgument, TYPES } from '../requests/argument-checks.ts';
 import { toBuffer } from '../requests/key-requests.ts';
@@ -16,6 +16,7 @@ const INVALID = Symbol('invalid');
 
 /** Returns the conditions that all hold if `condition`, whose value is not encoded, holds. */
 export async function valueConditions(
+  client: Client,
   typed: TypedKey<unknown>,
   condition: Condition,
   call: CallOptions | undefined,
@@ -41,7 +42,7 @@ export async function valueConditions(
       encoded === undefined || isPlainData(value) || encoded.equals(await typed.encode(decoded))
     );
   };
-  const stored = (await typed.client.get(typed.key, call))?.value;
+  const stored = (await client.get(typed.key, call))?.value;
   const isMatch = stored && (raw?.equals(stored) || (await means(stored)));
   const forms = [isMatch && stored, encoded, isRawValid && raw].filter(Buffer.isBuffer);
   if (forms.length === 0) await encoding; // throws why the value is invalid

@@ -4,9 +4,8 @@
  */
 
 import { existsSync } from 'node:fs';
-import type { ClientEvent, ClientOptions } from '../../../include/client.ts';
-import type { CommandClient } from '../../client/command-client.ts';
-import { connect } from '../../client/connect.ts';
+import type { ClientEvent, ClientOptions, OperatorClient } from '../../../include/client.ts';
+import { createClient } from '../../client/create-client.ts';
 import { runtimeOf } from '../../client/operations/runtime.ts';
 import { formatEndpoint } from '../../client/routing/endpoint.ts';
 import { usesTls } from '../../client/routing/transport.ts';
@@ -35,7 +34,7 @@ export type CommandContext = {
   /** Runs a command line within this context; never rejects. */
   readonly run: (args: readonly string[], context: CommandContext) => Promise<ExitCode>;
   /** Open clients, keyed by their settings. */
-  readonly clients: Map<string, CommandClient>;
+  readonly clients: Map<string, OperatorClient>;
   /** Source of interrupts in a shell. If absent, interrupts are process signals. */
   readonly interrupts?: Interrupts;
   /** True under `kvorum etcdctl` and `etcdutl`, which parse and print as etcd's programs do. */
@@ -47,7 +46,7 @@ export type CommandContext = {
 /** A command's global settings, with the client and printer that they select. */
 export type Invocation = {
   readonly settings: Settings;
-  readonly client: CommandClient;
+  readonly client: OperatorClient;
   readonly printer: Printer;
   readonly scheme: MemberScheme;
   readonly isEtcdctl: boolean;
@@ -113,7 +112,7 @@ export function openClient(
   endpoints: readonly string[],
   followsRestores: boolean = false,
   fileSettings: FileSettings = TLS_FILE_FLAGS,
-): CommandClient {
+): OperatorClient {
   const { tls, verbose, login, token } = settings;
   const { requestTimeoutMs, dialTimeoutMs, requestBytesMax } = settings;
   const limits = { requestTimeoutMs, dialTimeoutMs, requestBytesMax };
@@ -126,7 +125,7 @@ export function openClient(
     const line = describeEvent(event);
     if (line !== undefined) context.terminal.writeError(`${line}\n`);
   };
-  const client = connect(
+  const client = createClient(
     {
       endpoints,
       ...limits,
@@ -247,7 +246,7 @@ async function isUp({ endpoints, tls, dialTimeoutMs }: Settings): Promise<boolea
     onEvent = resolve;
   });
   const options = { endpoints, tls, dialTimeoutMs, onEvent };
-  const client = connect(options, { fileSettings: TLS_FILE_FLAGS });
+  const client = createClient(options, { fileSettings: TLS_FILE_FLAGS });
   try {
     const failed = client.status({ timeoutMs: 2 * dialTimeoutMs }).catch(() => undefined);
     const event = await Promise.race([firstEvent, failed.then(() => undefined)]);

@@ -4,7 +4,7 @@
  */
 
 import type { InferredOptionTypes } from 'yargs';
-import type { Client, CoreClient } from '../../../include/client.ts';
+import type { Client } from '../../../include/client.ts';
 import { MetricKind } from '../../../include/metrics.ts';
 import { rejectPositionals } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
@@ -151,7 +151,7 @@ function loadOf({ load = 's' }: Pick<CheckArguments, 'load'>) {
 /** Runs a workload under a prefix that must be empty, then deletes its keys, even on Ctrl-C. */
 async function withTemporaryPrefix<T>(
   context: CommandContext,
-  client: CoreClient,
+  client: Client,
   prefix: string,
   argv: Pick<CheckArguments, 'auto-compact' | 'auto-defrag'>,
   run: (signal: AbortSignal) => Promise<T>,

@@ -17,7 +17,7 @@ import type { TlsNodeSettings } from '../../../include/tls.ts';
 import { createSystemClock } from '../../base/clock.ts';
 import { parseMemberUrls } from '../../base/member-urls.ts';
 import { createRandom, generateSeed } from '../../base/random.ts';
-import { type ClientEnvironment, connect } from '../../client/connect.ts';
+import { type ClientEnvironment, createClient } from '../../client/create-client.ts';
 import { authRequests } from '../../client/operations/auth.ts';
 import { memberRequests } from '../../client/operations/members.ts';
 import { openChannel } from '../../client/routing/channel.ts';
@@ -64,11 +64,11 @@ export type MembershipClient = MemberRequests & AuthRequests & Pick<Client, 'clo
 
 /** Makes a client that does not log in. @throws KvorumError BadEndpoint, BadCredentials */
 export function connectAsMember(options: ClientOptions, { tls }: MemberCredentials): Client {
-  if (tls === undefined) return connect(options);
+  if (tls === undefined) return createClient(options);
   const clock = createSystemClock();
   const own = parseEndpoint(options.endpoints[0] ?? '');
   const dialer = openMemberTransport(own, { tls, clock, log: NO_LOG });
-  const client = connect(options, { clock, openStream: dialer.open });
+  const client = createClient(options, { clock, openStream: dialer.open });
   const close = async (): Promise<void> => {
     await client.close();
     dialer.close();

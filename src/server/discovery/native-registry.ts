@@ -5,7 +5,7 @@ import { ERRORS, KvorumError, Retry } from '../../../include/rpc.ts';
 import type { TlsFiles } from '../../../include/server.ts';
 import { createSystemClock } from '../../base/clock.ts';
 import { UnavailableError } from '../../base/retry.ts';
-import { connect } from '../../client/connect.ts';
+import { createClient } from '../../client/create-client.ts';
 import { openTransport } from '../../client/routing/transport.ts';
 import { CLIENT_FLAGS } from '../../tls/server-side.ts';
 import { POLL_MS, REGISTRY_TIMEOUT_MS, type Registry } from './registry.ts';
@@ -22,7 +22,7 @@ export function openNativeRegistry(
   const tls = isSecure ? { trustedCaFile, certFile, keyFile, skipVerify } : undefined;
   const clock = createSystemClock();
   const dialer = openTransport({ endpoints, tls }, clock, CLIENT_FLAGS);
-  const client = connect(
+  const client = createClient(
     { endpoints, requestTimeoutMs: REGISTRY_TIMEOUT_MS },
     { clock, openStream: dialer.open },
   );

@@ -17,7 +17,7 @@ import {
 } from '../../../include/kvstore.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import { createRandom, type Random } from '../../base/random.ts';
-import { connect } from '../../client/connect.ts';
+import { createClient } from '../../client/create-client.ts';
 import { EventKind, type Host, type Process } from '../world/host.ts';
 import type { HostClock } from '../world/host-clock.ts';
 import type { SimNetwork } from '../world/network.ts';
@@ -159,7 +159,7 @@ export class AuthWorkload {
 
   #connect(credentials: { readonly user: string; readonly password: string }): Client {
     const { time, random, network, endpoints } = this.#options;
-    return connect(
+    return createClient(
       { endpoints, requestTimeoutMs: 3_000, ...credentials },
       {
         clock: time.clockOf(this.#process),

@@ -11,7 +11,7 @@ import type { Client, Member, MemberChange } from '../../../include/client.ts';
 import { MemberGoal, type NodeId, Role } from '../../../include/node.ts';
 import { KvorumError } from '../../../include/rpc.ts';
 import { createRandom, type Random } from '../../base/random.ts';
-import { connect } from '../../client/connect.ts';
+import { createClient } from '../../client/create-client.ts';
 import type { MemberAddress } from '../../node/node.ts';
 import type { SimCluster } from '../cluster/cluster.ts';
 import { EventKind, type Host, type Process } from '../world/host.ts';
@@ -67,7 +67,7 @@ export class Operator {
     const { world, network, cluster, host, time, random } = options;
     this.#options = options;
     this.#process = world.spawn(host);
-    this.#client = connect(
+    this.#client = createClient(
       { endpoints: cluster.endpoints, requestTimeoutMs: REQUEST_TIMEOUT_MS, ...ROOT_CREDENTIALS },
       {
         clock: time.clockOf(this.#process),

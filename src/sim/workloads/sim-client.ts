@@ -6,7 +6,7 @@
 import type { Client } from '../../../include/client.ts';
 import { KvorumError } from '../../../include/rpc.ts';
 import { createRandom, type Random } from '../../base/random.ts';
-import { connect } from '../../client/connect.ts';
+import { createClient } from '../../client/create-client.ts';
 import type { Action, History, Operation } from '../checks/history.ts';
 import { formatAction } from '../checks/history.ts';
 import { EventKind, type Host, type Process } from '../world/host.ts';
@@ -63,7 +63,7 @@ export class SimClient {
     const { world, network, host, time, endpoints, random, load } = options;
     this.options = options;
     this.process = world.spawn(host);
-    this.client = connect(
+    this.client = createClient(
       { endpoints, requestTimeoutMs: load.requestTimeoutMs, ...ROOT_CREDENTIALS },
       {
         clock: time.clockOf(this.process),

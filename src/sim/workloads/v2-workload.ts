@@ -7,7 +7,7 @@ import type { Client, V2PutOptions } from '../../../include/client.ts';
 import type { V2Event } from '../../../include/kvstore.ts';
 import { ErrorCode, KvorumError, type V2Reply } from '../../../include/rpc.ts';
 import { createRandom, type Random } from '../../base/random.ts';
-import { connect } from '../../client/connect.ts';
+import { createClient } from '../../client/create-client.ts';
 import type { V2GroundTruth } from '../checks/v2-ground-truth.ts';
 import { LIMITS } from '../cluster/store-limits.ts';
 import { EventKind, type Host, type Process } from '../world/host.ts';
@@ -65,7 +65,7 @@ export class V2Workload {
     const { time, random, network, endpoints, world, host } = options;
     this.#options = options;
     this.#process = world.spawn(host);
-    this.#client = connect(
+    this.#client = createClient(
       { endpoints, requestTimeoutMs: 3_000, ...ROOT_CREDENTIALS },
       {
         clock: time.clockOf(this.#process),

@@ -1,7 +1,6 @@
 /** The quotas page in a real browser, against a real node. */
 
 import t from 'tap';
-import { adminClient } from '../../../src/kvorum.ts';
 import { needsBrowser, openBrowser, openPage } from '../../support/browser.ts';
 import { startGateways } from '../../support/conformance/servers.ts';
 
@@ -9,7 +8,7 @@ t.setTimeout(420_000);
 
 t.test('a new quota starts empty, and takes counts as shown', needsBrowser(), async (t) => {
   const { cluster, clientEndpoints } = await startGateways(t, 1);
-  const client = adminClient(cluster.client());
+  const client = cluster.client();
   await client.setQuota('', { softBytes: 5e9, isLogOnly: true });
   const page = await openPage(t, await openBrowser(t), `http://${clientEndpoints[0]}/ui/#quotas`);
   await page.getByRole('button', { name: 'Add a quota' }).click();

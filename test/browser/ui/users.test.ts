@@ -1,7 +1,7 @@
 /** Managing users and logging in, in a real browser. */
 
 import t from 'tap';
-import { connect } from '../../../src/client/connect.ts';
+import { createClient } from '../../../src/client/create-client.ts';
 import { needsBrowser, openBrowser, openPage } from '../../support/browser.ts';
 import { startGateways } from '../../support/conformance/servers.ts';
 
@@ -50,7 +50,7 @@ t.test('users and roles created in the web UI can log in', needsBrowser(), async
   await page.getByRole('button', { name: 'Enable authentication' }).click();
 
   await page.getByRole('heading', { name: 'Log in' }).waitFor();
-  const ann = connect({ endpoints: nodes.cluster.endpoints, user: 'ann', password: "ann's" });
+  const ann = createClient({ endpoints: nodes.cluster.endpoints, user: 'ann', password: "ann's" });
   t.teardown(() => ann.close());
   await ann.put('app/a', '1');
   await t.rejects(ann.put('b', '1'), { message: 'etcdserver: permission denied' });

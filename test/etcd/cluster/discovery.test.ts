@@ -1,7 +1,7 @@
 /** Cluster bootstrap through DNS SRV records and through a discovery service. */
 
 import t, { type Test } from 'tap';
-import { connect } from '../../../src/client/connect.ts';
+import { createClient } from '../../../src/client/create-client.ts';
 import { startDns } from '../../support/cluster/dns-server.ts';
 import { NodeProcess, runCommand } from '../../support/cluster/processes.ts';
 import { startOneNode } from '../../support/commands/one-node.ts';
@@ -36,7 +36,7 @@ async function createNodes(t: Test, count: number) {
 }
 
 async function putAndGet(t: Test, endpoints: readonly string[]): Promise<void> {
-  const client = connect({ endpoints, requestTimeoutMs: 30_000 });
+  const client = createClient({ endpoints, requestTimeoutMs: 30_000 });
   await client.put('a', '10');
   t.equal(String((await client.get('a'))?.value), '10');
   t.equal((await client.members()).members.length, endpoints.length);

@@ -7,7 +7,7 @@ import { readFileSync } from 'node:fs';
 import { request } from 'node:https';
 import { join } from 'node:path';
 import t from 'tap';
-import { connect } from '../../../src/client/connect.ts';
+import { createClient } from '../../../src/client/create-client.ts';
 import { createCluster, NodeProcess, runCommand } from '../../support/cluster/processes.ts';
 import { startOneNode } from '../../support/commands/one-node.ts';
 import { etcdctl } from '../../support/conformance/etcdctl.ts';
@@ -115,7 +115,7 @@ t.test('the native port rejects untrusted clients, and none wrote a key', async 
   const certFile = join(cwd, 'other/alice.crt');
   const keyFile = join(cwd, 'other/alice.key');
   for (const tls of [undefined, { trustedCaFile }, { trustedCaFile, certFile, keyFile }]) {
-    const untrusted = connect({ endpoints, tls, requestTimeoutMs: 1_000 });
+    const untrusted = createClient({ endpoints, tls, requestTimeoutMs: 1_000 });
     await t.rejects(untrusted.put('evil', '1'));
     await untrusted.close();
   }
@@ -128,7 +128,7 @@ t.test('make-mirror presents the --dest-cert certificate to its destination', as
   const flags = alice.map((word) => word.replace(/^--/, '--dest-'));
   const mirror = source.start(['make-mirror', endpoints.join(), '--keep-extra', ...flags]);
   const [trustedCaFile, certFile, keyFile] = alice.filter((word) => !word.startsWith('--'));
-  const client = connect({ endpoints, tls: { trustedCaFile, certFile, keyFile } });
+  const client = createClient({ endpoints, tls: { trustedCaFile, certFile, keyFile } });
   await until(async () => (await client.get('mirrored')) !== undefined);
   await client.close();
   mirror.interrupt();

@@ -4,7 +4,6 @@ import t, { type Test } from 'tap';
 import { z } from 'zod';
 import { type Client, PAGE_BYTES } from '../../../include/client.ts';
 import {
-  adminClient,
   type ConnectedClient,
   createQueue,
   ErrorCode,
@@ -191,7 +190,7 @@ play('a snapshot is not taken from an unrelated cluster', [], async (t, client, 
 play('a work queue above its quota retries, buries and drains', [], async (t, client, stage) => {
   const queue = client.workQueue<number>('mail', { attemptsMax: 2 });
   for (const job of [1, 2, 3, 4]) await queue.add(job);
-  await adminClient(stage.admin).setQuota('mail/', { hardKeys: 1, hardBytes: 1 });
+  await stage.admin.setQuota('mail/', { hardKeys: 1, hardBytes: 1 });
   const stop = new AbortController();
   const attempts: string[] = [];
   const handle = ({ value, attempt }: { value: number; attempt: number }): void => {
@@ -210,7 +209,7 @@ play(
   'a cancelled take puts its item back once the quota has space',
   [],
   async (t, client, stage) => {
-    const admin = adminClient(stage.admin);
+    const admin = stage.admin;
     await createQueue(admin, 'q').add('item');
     await admin.setQuota('q/', { hardBytes: 1 });
     const stop = new AbortController();
@@ -233,7 +232,7 @@ play(
 );
 
 play('a lock without a watch still notices its loss', [], async (t, client, stage) => {
-  await adminClient(stage.admin).setRateLimit({ user: 'app' }, { watchesMax: 1 });
+  await stage.admin.setRateLimit({ user: 'app' }, { watchesMax: 1 });
   await stage.sleep(500);
   for (const each of stage.connectToEach()) await each.client.watch('other').created;
   const held = await client.lock('x', { ttlSeconds: 600 });
@@ -245,7 +244,7 @@ play('a lock without a watch still notices its loss', [], async (t, client, stag
 });
 
 play('a rate limit delays the later pages of a range', [], async (t, client, stage) => {
-  const admin = adminClient(stage.admin);
+  const admin = stage.admin;
   for (const key of 'ab') await admin.put(`big/${key}`, Buffer.alloc(PAGE_BYTES));
   await admin.setRateLimit({ prefix: 'big/' }, { bytesPerSecond: PAGE_BYTES / 16 });
   await stage.sleep(500);

@@ -6,7 +6,6 @@
 
 import t from 'tap';
 import { RATE_DELAY_MAX_MS } from '../../../include/clients.ts';
-import { adminClient } from '../../../src/client/library.ts';
 import { numberOf } from '../../../src/client/operations/node-rates.ts';
 import { perform, type Stage, TOKEN_TTL_MS } from '../../support/client/events/stage.ts';
 import { SUBJECTS, type Subject, TTL_SECONDS } from '../../support/client/events/subjects.ts';
@@ -128,14 +127,14 @@ const force = (bump: number): Event => ({
   },
 });
 
-const fillQuota = ({ admin }: Stage) => adminClient(admin).setQuota('', { hardKeys: 1 });
+const fillQuota = ({ admin }: Stage) => admin.setQuota('', { hardKeys: 1 });
 
 const FULL_QUOTA: Omit<Event, 'outcomes'> = {
   happen: fillQuota,
   // A quota binds root too, so it is lifted while the subjects cannot use the gap.
   around: async (stage, trials, unblock) => {
     for (const { actor } of trials) actor.isolate(true);
-    await adminClient(stage.admin).deleteQuota('');
+    await stage.admin.deleteQuota('');
     await unblock();
     await fillQuota(stage);
     for (const { actor } of trials) actor.isolate(false);
@@ -144,7 +143,7 @@ const FULL_QUOTA: Omit<Event, 'outcomes'> = {
 
 const RATE_LIMIT: Omit<Event, 'outcomes'> = {
   happen: async (stage) => {
-    await adminClient(stage.admin).setRateLimit({ user: 'app' }, { bytesPerSecond: 1 });
+    await stage.admin.setRateLimit({ user: 'app' }, { bytesPerSecond: 1 });
     await stage.sleep(500);
     // One request exceeds the limit of its member for a minute.
     for (const { client } of stage.connectToEach()) await client.get('k'.repeat(100));
@@ -152,16 +151,15 @@ const RATE_LIMIT: Omit<Event, 'outcomes'> = {
   around: async (stage, _trials, unblock) => {
     await unblock();
     await stage.sleep(2 * RATE_DELAY_MAX_MS);
-    await adminClient(stage.admin).deleteRateLimit({ user: 'app' });
+    await stage.admin.deleteRateLimit({ user: 'app' });
   },
 };
 
-const limitWatches = ({ admin }: Stage) =>
-  adminClient(admin).setRateLimit({ user: 'app' }, { watchesMax: 1 });
+const limitWatches = ({ admin }: Stage) => admin.setRateLimit({ user: 'app' }, { watchesMax: 1 });
 
 async function block(stage: Stage): Promise<void> {
   for (const { client } of stage.connectToEach('root')) {
-    await adminClient(client).blockClients({ user: 'app' }, 600);
+    await client.blockClients({ user: 'app' }, 600);
   }
 }
 

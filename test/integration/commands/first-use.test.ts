@@ -3,7 +3,7 @@
 import { existsSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { connect } from '../../../src/client/connect.ts';
+import { createClient } from '../../../src/client/create-client.ts';
 import { chooseDefaultEndpoints } from '../../../src/commands/line/context.ts';
 import { readSettings } from '../../../src/commands/line/settings.ts';
 import { readCluster, readDevCluster } from '../../../src/commands/server/conf-file.ts';
@@ -93,7 +93,7 @@ t.test('a single node serves with mutual TLS and authentication', async (t) => {
   await serve(t, [...flags, ...own, '--trusted-ca-file=certs/ca.crt', '--client-cert-auth']);
   const at = (file: string): string => join(directory, 'certs', file);
   const tls = { trustedCaFile: at('ca.crt'), certFile: at('root.crt'), keyFile: at('root.key') };
-  const client = connect({ endpoints: [endpoint], tls, requestTimeoutMs: 60_000 });
+  const client = createClient({ endpoints: [endpoint], tls, requestTimeoutMs: 60_000 });
   t.teardown(() => client.close());
   await client.addUser('root');
   await client.grantRole('root', 'root');

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import type { Client } from '../../../include/client.ts';
 import { PROTOCOL_VERSION, WIRE_VERSION_MIN } from '../../../include/rpc.ts';
-import { connect } from '../../../src/client/connect.ts';
+import { createClient } from '../../../src/client/create-client.ts';
 import { type Node, startNode } from '../../../src/node/node.ts';
 import { parseNodesConf } from '../../../src/node/peers/nodes-conf.ts';
 import { lastIndex } from '../../../src/node/raft/status.ts';
@@ -62,7 +62,7 @@ class RecordedCluster {
     this.#conf = parseNodesConf('nodes.conf', this.#read('nodes.conf'));
     const endpoints = this.#conf.nodes.map(({ address, port }) => `${address}:${port}`);
     const options = { endpoints, requestTimeoutMs: 60_000, ...(features !== '0.1' && ROOT_LOGIN) };
-    this.client = connect(options, { openStream: this.#openStream });
+    this.client = createClient(options, { openStream: this.#openStream });
     t.teardown(async () => {
       await this.client.close();
       for (const node of this.nodes.values()) await node.stop({ handsOver: false });

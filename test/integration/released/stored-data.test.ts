@@ -6,7 +6,7 @@ import t, { type Test } from 'tap';
 import type { Client } from '../../../include/client.ts';
 import { RELEASE } from '../../../include/release.ts';
 import { ErrorCode, PROTOCOL_VERSION } from '../../../include/rpc.ts';
-import { connect } from '../../../src/client/connect.ts';
+import { createClient } from '../../../src/client/create-client.ts';
 import { startNode } from '../../../src/node/node.ts';
 import { parseNodesConf } from '../../../src/node/peers/nodes-conf.ts';
 import { listedIdentity } from '../../../src/server/bootstrap/listed-identity.ts';
@@ -53,7 +53,7 @@ async function withNode(
   const clients: Client[] = [];
   const connectAs = (login: object): Client => {
     const options = { endpoints: ['127.0.0.1:1'], requestTimeoutMs: 60_000, ...login };
-    clients.push(connect(options, { openStream: node.openStream }));
+    clients.push(createClient(options, { openStream: node.openStream }));
     return clients.at(-1)!;
   };
   try {

@@ -6,6 +6,7 @@ import t from 'tap';
 import { runCommand } from '../../support/commands/fake-terminal.ts';
 import { PROGRAM } from '../../support/program.ts';
 import { PREVIOUS, recordPath } from '../../support/released/releases.ts';
+import { REMOVED_EXPORTS } from '../../support/released/removed-exports.ts';
 import { runningSurface } from '../../support/released/running-surface.ts';
 import type { Surface } from '../../support/released/surface.ts';
 
@@ -36,7 +37,7 @@ t.test('no command, flag, variable, route, metric or export has disappeared', as
     const isGlobal = (name: string) => kind === 'flags' && present.has(name.split(' ').at(-1)!);
     return names.filter((name) => !present.has(name) && !isGlobal(name));
   });
-  t.strictSame(missing.sort(), REMOVED.toSorted());
+  t.strictSame(missing.sort(), [...REMOVED, ...REMOVED_EXPORTS].sort());
 });
 
 t.test('the parser accepts every released flag', async (t) => {

@@ -10,7 +10,7 @@ import { NO_LOG } from '../../../include/log.ts';
 import { NO_NODE, Role } from '../../../include/node.ts';
 import { ConnectionRole, ErrorCode, FrameType } from '../../../include/rpc.ts';
 import { createSystemClock } from '../../../src/base/clock.ts';
-import { connect } from '../../../src/client/connect.ts';
+import { createClient } from '../../../src/client/create-client.ts';
 import { putRequest } from '../../../src/client/requests/key-requests.ts';
 import { openTransport } from '../../../src/client/routing/transport.ts';
 import { decodeError, writeHello } from '../../../src/rpc/codecs/connection.ts';
@@ -89,7 +89,7 @@ const servers = await Promise.all([0, 1, 2].map(startMember));
 const transport = openTransport({ endpoints: [], tls }, createSystemClock());
 const clients = [0, 1, 2].map((id): Client => {
   const options = { endpoints: [clientUrl(id)], requestTimeoutMs: 60_000 };
-  return connect(options, { openStream: transport.open });
+  return createClient(options, { openStream: transport.open });
 });
 t.teardown(async () => {
   await Promise.all(clients.map((client) => client.close()));

@@ -6,7 +6,7 @@ import t from 'tap';
 import type { ClientOptions } from '../../../include/client.ts';
 import { NO_LOG } from '../../../include/log.ts';
 import { Role } from '../../../include/node.ts';
-import { connect } from '../../../src/client/connect.ts';
+import { createClient } from '../../../src/client/create-client.ts';
 import { startServer } from '../../../src/server/server.ts';
 import { runCommand } from '../../support/cluster/processes.ts';
 import { configOf } from '../../support/commands/etcd/config-of.ts';
@@ -34,7 +34,7 @@ async function start(id: number) {
 }
 
 function clientAt(port: number, more: Partial<ClientOptions> = {}) {
-  const client = connect({ endpoints: [urlOf(port)], requestTimeoutMs: 30_000, ...more });
+  const client = createClient({ endpoints: [urlOf(port)], requestTimeoutMs: 30_000, ...more });
   t.teardown(() => client.close());
   return client;
 }

@@ -1,7 +1,7 @@
 import t from 'tap';
 import { decodeConfiguration, encodeConfiguration } from '../../../src/base/configuration.ts';
 import { inheritPlacement, withPlacement, zoneWarnings } from '../../../src/base/placement.ts';
-import { connect } from '../../../src/client/connect.ts';
+import { createClient } from '../../../src/client/create-client.ts';
 import { changeRequest } from '../../../src/client/operations/members.ts';
 import { parseNodesConf } from '../../../src/node/peers/nodes-conf.ts';
 import { firstConfiguration } from '../../../src/node/peers/roster.ts';
@@ -51,7 +51,7 @@ t.test('a zone is critical if it has at least half of the voters, but not alone'
 t.test('invalid zones and priorities are rejected', async (t) => {
   for (const zone of ['a,b', 'é', 'z'.repeat(64)]) {
     t.throws(() => changeRequest([{ update: 0, zone }], {}), /at most 63 letters/);
-    t.throws(() => connect({ endpoints: ['127.0.0.1:1'], zone }), /at most 63 letters/);
+    t.throws(() => createClient({ endpoints: ['127.0.0.1:1'], zone }), /at most 63 letters/);
     t.throws(() => parseNodesConf('c', `0 a 1 zone=${zone}`), /at most 63 letters/);
   }
   for (const leaderPriority of [-1, 1.5, 101, Number.NaN]) {

@@ -2,7 +2,7 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { FaultKind, NodeFault } from '../../../include/node.ts';
-import { connect } from '../../../src/client/connect.ts';
+import { createClient } from '../../../src/client/create-client.ts';
 import { type Node, type NodeOptions, startNode } from '../../../src/node/node.ts';
 import { parseNodesConf } from '../../../src/node/peers/nodes-conf.ts';
 import { freePorts } from '../../support/free-ports.ts';
@@ -26,10 +26,10 @@ async function createHome(t: Test): Promise<Home> {
 
 async function withNode<T>(
   { options, endpoint }: Home,
-  run: (client: ReturnType<typeof connect>, node: Node) => Promise<T>,
+  run: (client: ReturnType<typeof createClient>, node: Node) => Promise<T>,
 ): Promise<T> {
   const node = await startNode(options);
-  const client = connect({ endpoints: [endpoint], requestTimeoutMs: 20_000 });
+  const client = createClient({ endpoints: [endpoint], requestTimeoutMs: 20_000 });
   try {
     return await run(client, node);
   } finally {
@@ -90,7 +90,7 @@ t.test('a store without its WAL and identity is refused at every start', async (
 t.test('every pending request settles when the node stops', async (t) => {
   const home = await createHome(t);
   const node = await startNode(home.options);
-  const client = connect({ endpoints: [home.endpoint], requestTimeoutMs: 500 });
+  const client = createClient({ endpoints: [home.endpoint], requestTimeoutMs: 500 });
   await client.put('a', '1', { timeoutMs: 60_000 });
   const pending = Array.from({ length: 50 }, (_, i) => client.put(`k${i}`, 'v').then(() => 'ok'));
   const settled = Promise.allSettled(pending);

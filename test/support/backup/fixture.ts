@@ -4,7 +4,7 @@ import { mkdtempSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import type { Client } from '../../../include/client.ts';
-import { connect } from '../../../src/client/connect.ts';
+import { createClient } from '../../../src/client/create-client.ts';
 import { NodeProcess } from '../cluster/processes.ts';
 import { type Outcome, runCommand } from '../commands/fake-terminal.ts';
 import { freePorts } from '../free-ports.ts';
@@ -39,7 +39,7 @@ export class Operator {
     const member = ['--id=0', `--conf=${dataDir}.conf`, `--data-dir=${dataDir}`];
     await this.succeed(`${line} --bump-revision=0 ${member.join(' ')}`);
     const server = new NodeProcess(['serve', ...member], dataDir);
-    const client = connect({
+    const client = createClient({
       endpoints: [`127.0.0.1:${port}`],
       requestTimeoutMs: 60_000,
       ...login,

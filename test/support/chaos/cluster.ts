@@ -6,7 +6,7 @@ import type { Client } from '../../../include/client.ts';
 import { type NodeStatus, Role } from '../../../include/node.ts';
 import { KvorumError } from '../../../include/rpc.ts';
 import type { Random } from '../../../src/base/random.ts';
-import { connect } from '../../../src/client/connect.ts';
+import { createClient } from '../../../src/client/create-client.ts';
 import { freePorts } from '../free-ports.ts';
 import type { Cleanup } from './cleanup.ts';
 import { FreezableDisk } from './freezable-disk.ts';
@@ -87,7 +87,7 @@ export class Cluster {
       const logPath = join(directory, `node-${id}.log`);
       return new NodeProcess({ id, endpoint, command, directory, logPath, cleanup, onUnasked });
     });
-    this.observers = endpoints.map((endpoint) => connect({ endpoints: [endpoint] }));
+    this.observers = endpoints.map((endpoint) => createClient({ endpoints: [endpoint] }));
   }
 
   /** Creates a cluster without starting its nodes. */

@@ -6,7 +6,7 @@
 import type { Client, Watcher } from '../../../include/client.ts';
 import { KvorumError } from '../../../include/rpc.ts';
 import { createRandom, type Random } from '../../../src/base/random.ts';
-import { connect } from '../../../src/client/connect.ts';
+import { createClient } from '../../../src/client/create-client.ts';
 import type { GroundTruth } from '../../../src/sim/checks/ground-truth.ts';
 import type { History } from '../../../src/sim/checks/history.ts';
 import type { LeaseOwner, LeaseWorkload } from '../../../src/sim/workloads/lease-workload.ts';
@@ -73,7 +73,7 @@ export class Load {
     this.#answeredMs = performance.now();
     for (let number = 0; number < CLIENT_COUNT; number += 1) {
       const requestTimeoutMs = [1_000, 5_000, 10_000][random.below(3)]!;
-      const client = connect({ endpoints, requestTimeoutMs });
+      const client = createClient({ endpoints, requestTimeoutMs });
       this.#clients.push(client);
       const owner = this.#ownerOf(`c${number}`, client);
       for (let count = 0; count < WORKERS_PER_CLIENT; count += 1) {
@@ -170,6 +170,7 @@ function patient(watcher: Watcher, recorder: Recorder): Watcher {
     created: watcher.created,
     progress: watcher.progress,
     close: watcher.close,
+    [Symbol.asyncDispose]: watcher.close,
     async *[Symbol.asyncIterator]() {
       for await (const batch of watcher) {
         await recorder.until(batch.revision);

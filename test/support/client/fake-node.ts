@@ -6,6 +6,7 @@
  */
 
 import type { Test } from 'tap';
+import type { ClientOptions } from '../../../include/client.ts';
 import type { SessionHeader, WatchBatch } from '../../../include/kvstore.ts';
 import { NO_LOG } from '../../../include/log.ts';
 import { type Configuration, MemberGoal, Role } from '../../../include/node.ts';
@@ -21,7 +22,7 @@ import {
   type WatchCancellation,
 } from '../../../include/rpc.ts';
 import { createSystemClock } from '../../../src/base/clock.ts';
-import { type ClientOptions, connect } from '../../../src/client/connect.ts';
+import { createClient } from '../../../src/client/create-client.ts';
 import { writeError, writeRedirect } from '../../../src/rpc/codecs/connection.ts';
 import { writeReply } from '../../../src/rpc/codecs/reply.ts';
 import { decodeRequest } from '../../../src/rpc/codecs/request.ts';
@@ -159,9 +160,9 @@ export function connectTo(
   t: Test,
   nodes: readonly FakeNode[],
   options: Partial<ClientOptions> = {},
-  environment?: Parameters<typeof connect>[1],
-): ReturnType<typeof connect> {
-  const client = connect(
+  environment?: Parameters<typeof createClient>[1],
+): ReturnType<typeof createClient> {
+  const client = createClient(
     { endpoints: nodes.map(({ endpoint }) => endpoint), ...options },
     environment,
   );

@@ -2,7 +2,8 @@
 
 import { type Duplex, PassThrough } from 'node:stream';
 import type { Test } from 'tap';
-import { type ConnectedClient, connect, extendClient } from '../../../src/client/library.ts';
+import { connectIn } from '../../../src/client/connect.ts';
+import type { ConnectedClient } from '../../../src/client/library.ts';
 import { type OpenStream, openTcp } from '../../../src/rpc/connections/dial.ts';
 import type { TestCluster } from '../../../src/testing.ts';
 
@@ -40,7 +41,7 @@ export function connectPartitionable(t: Test, { endpoints }: TestCluster): Parti
     streams.push(openTcp(address, port));
     return streams.at(-1)!;
   };
-  const client = extendClient(connect({ endpoints, requestTimeoutMs: 60_000 }, { openStream }));
+  const client = connectIn({ openStream }, { endpoints, requestTimeoutMs: 60_000 });
   t.teardown(() => client.close());
   return {
     client,

@@ -11,7 +11,7 @@ import type { Test } from 'tap';
 import type { Client, ClientOptions } from '../../../include/client.ts';
 import { Role } from '../../../include/node.ts';
 import type { StatusReply } from '../../../include/rpc.ts';
-import { connect } from '../../../src/client/connect.ts';
+import { createClient } from '../../../src/client/create-client.ts';
 import { Child, type Ending, type Outcome } from '../child.ts';
 import { freePorts } from '../free-ports.ts';
 import { commandFor, PROGRAM } from '../program.ts';
@@ -220,7 +220,7 @@ export class ProcessCluster {
   client(ids?: readonly number[], requestTimeoutMs = 10_000): Client {
     const endpointOf = (id: number): string => this.clientEndpoints[id] ?? this.endpoints[id] ?? '';
     const endpoints = (ids ?? [...this.endpoints.keys()]).map(endpointOf);
-    const client = connect({ ...this.clientOptions, endpoints, requestTimeoutMs });
+    const client = createClient({ ...this.clientOptions, endpoints, requestTimeoutMs });
     this.#clients.push(client);
     return client;
   }

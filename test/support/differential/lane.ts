@@ -4,7 +4,7 @@
  */
 
 import type { Test } from 'tap';
-import { connect } from '../../../src/client/connect.ts';
+import { createClient } from '../../../src/client/create-client.ts';
 import { openTcp } from '../../../src/rpc/connections/dial.ts';
 import { GrpcSubject } from './grpc-subject.ts';
 import { JsonSubject } from './json-subject.ts';
@@ -59,7 +59,7 @@ function kvorumSide(test: Test, protocol: Protocol, { cluster, port }: SubjectNo
   };
   // With its own dialer, the client does not fail over to the other members during a restart.
   const options = { endpoints: [`127.0.0.1:${port}`], requestTimeoutMs: 30_000 };
-  const client = connect(options, { openStream: openTcp });
+  const client = createClient(options, { openStream: openTcp });
   test.teardown(() => client.close());
   return new Side(new KvorumNode(client, restart));
 }

@@ -6,7 +6,7 @@ import { request } from 'node:http';
 import { json } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect as connectTls, type TLSSocket } from 'node:tls';
-import { connect } from '../../../src/client/connect.ts';
+import { createClient } from '../../../src/client/create-client.ts';
 import { eventually } from '../kube-node/processes.ts';
 
 const SERVICE = 'kvorum.default.svc.cluster.local';
@@ -54,7 +54,7 @@ export class Writer {
 
   constructor() {
     const password = readFileSync('password', 'utf8');
-    const client = connect({
+    const client = createClient({
       endpoints: [`${SERVICE}:2379`],
       tls: { trustedCaFile: 'ca.crt', certFile: 'tls.crt', keyFile: 'tls.key' },
       user: 'root',

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import type { Test } from 'tap';
 import type { Client } from '../../../include/client.ts';
 import { Role } from '../../../include/node.ts';
-import { connect } from '../../../src/client/connect.ts';
+import { createClient } from '../../../src/client/create-client.ts';
 import { NodeProcess } from '../cluster/processes.ts';
 import { freePorts } from '../free-ports.ts';
 import { temporaryDirectory } from '../temporary-directory.ts';
@@ -103,7 +103,7 @@ export class Deployment {
     use: (client: Client) => Promise<T>,
     credentials: Credentials = this.security.operator,
   ): Promise<T> {
-    const client = connect({
+    const client = createClient({
       ...credentials,
       endpoints: this.members.filter(({ process }) => process?.isRunning).map(endpointOf),
       requestTimeoutMs: REQUEST_MS,

@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { request as httpRequest } from 'node:http';
 import { request as httpsRequest } from 'node:https';
 import { text } from 'node:stream/consumers';
-import { connect } from '../../../src/client/connect.ts';
+import { createClient } from '../../../src/client/create-client.ts';
 import type { Credentials } from './security.ts';
 
 /** Not a limit on speed, only an end to waiting. */
@@ -20,7 +20,7 @@ export type Data = Record<string, string>;
 /** Reads all data from a native port. Rejects at the first failed connection. */
 export async function readNative(port: number, credentials: Credentials): Promise<Data> {
   const disconnected = Promise.withResolvers<never>();
-  const client = connect({
+  const client = createClient({
     ...credentials,
     endpoints: [`127.0.0.1:${port}`],
     requestTimeoutMs: REQUEST_MS,

@@ -7,7 +7,7 @@ import type { Alarm } from '../../../include/kvstore.ts';
 import { NO_LOG } from '../../../include/log.ts';
 import { type ClusterConfig, type NodeFault, Role } from '../../../include/node.ts';
 import { createSystemClock } from '../../../src/base/clock.ts';
-import { connect } from '../../../src/client/connect.ts';
+import { createClient } from '../../../src/client/create-client.ts';
 import { type Node, type NodeOptions, startNode } from '../../../src/node/node.ts';
 import type { NodeMachine } from '../../../src/node/options.ts';
 import { parseNodesConf } from '../../../src/node/peers/nodes-conf.ts';
@@ -164,7 +164,7 @@ export class GrowingCluster {
     const endpoints = (ids ?? [...this.nodes.keys()]).map(
       (id) => `127.0.0.1:${this.ports.get(id)}`,
     );
-    const client = connect({ endpoints, requestTimeoutMs: 30_000, ...options });
+    const client = createClient({ endpoints, requestTimeoutMs: 30_000, ...options });
     this.#clients.push(client);
     return client;
   }

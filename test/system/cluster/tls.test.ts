@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import type { Client, TlsClientSettings } from '../../../include/client.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
-import { connect } from '../../../src/client/connect.ts';
+import { createClient } from '../../../src/client/create-client.ts';
 import {
   createCluster,
   type ProcessCluster,
@@ -78,17 +78,17 @@ async function restartAll(
 t.test('a rolling restart from plaintext to TLS fails no write', async (t) => {
   const cluster = await startCluster(t);
   const { endpoints } = cluster;
-  const plain = new Writer(connect({ endpoints, requestTimeoutMs: 20_000 }));
+  const plain = new Writer(createClient({ endpoints, requestTimeoutMs: 20_000 }));
   await restartAll(cluster, [...serverFlags(server), '--tls-allow-plain'], plain);
   await plain.stop();
   t.strictSame(plain.failures, []);
 
-  const secure = new Writer(connect({ endpoints, tls: trust, requestTimeoutMs: 20_000 }));
+  const secure = new Writer(createClient({ endpoints, tls: trust, requestTimeoutMs: 20_000 }));
   await restartAll(cluster, serverFlags(server), secure);
   await secure.stop();
   t.strictSame(secure.failures, []);
 
-  const late = connect({ endpoints, requestTimeoutMs: 1_000 });
+  const late = createClient({ endpoints, requestTimeoutMs: 1_000 });
   await t.rejects(late.get('a'), /this port requires TLS: connect with https/);
   await late.close();
 });
@@ -107,14 +107,14 @@ t.test('certificates rotate under load, and untrusted clients are rejected', asy
   });
   await Promise.all(cluster.endpoints.map((_, id) => cluster.start(id)));
   const { endpoints } = cluster;
-  const client = connect({ endpoints, tls: { ...trust, ...alice }, requestTimeoutMs: 20_000 });
+  const client = createClient({ endpoints, tls: { ...trust, ...alice }, requestTimeoutMs: 20_000 });
   const writer = new Writer(client);
   await writer.progress();
   install(authority.issue('renewed'));
   const nodes = endpoints.map((_, id) => cluster.node(id));
   await Promise.all(nodes.map((node) => node.logged('credentials read again')));
   await writer.progress();
-  const other = connect({ endpoints, tls: { ...trust, ...alice } });
+  const other = createClient({ endpoints, tls: { ...trust, ...alice } });
   await other.put('after', 'it');
   await other.close();
 
@@ -124,7 +124,7 @@ t.test('certificates rotate under load, and untrusted clients are rejected', asy
     [{}, /not signed by a trusted CA/],
   ] as const;
   for (const [tls, message] of rejections) {
-    const untrusted = connect({ endpoints, tls, requestTimeoutMs: 1_000 });
+    const untrusted = createClient({ endpoints, tls, requestTimeoutMs: 1_000 });
     await t.rejects(untrusted.get('after'), { code: ErrorCode.Unreachable, message });
     await untrusted.close();
   }

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { request } from 'node:https';
 import { join } from 'node:path';
 import t from 'tap';
-import { connect } from '../../../src/client/connect.ts';
+import { createClient } from '../../../src/client/create-client.ts';
 import { createCluster } from '../../support/cluster/processes.ts';
 import { grpcCaller } from '../../support/differential/auth/caller.ts';
 import { freePorts } from '../../support/free-ports.ts';
@@ -41,7 +41,7 @@ t.test('a client certificate identifies a gRPC user, and a token takes precedenc
   });
   // This client connects before authentication is enabled, as it also seems to a lagging member.
   const { certFile, keyFile } = authority.issue('early', { commonName: 'ann', names: '' });
-  const early = connect({
+  const early = createClient({
     endpoints: cluster.endpoints,
     tls: { certFile, keyFile, trustedCaFile: authority.caFile },
     user: 'root',

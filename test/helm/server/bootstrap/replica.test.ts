@@ -8,7 +8,7 @@ import type { ClientOptions } from '../../../../include/client.ts';
 import { FaultKind } from '../../../../include/node.ts';
 import { ErrorCode } from '../../../../include/rpc.ts';
 import type { ServerConfig } from '../../../../include/server.ts';
-import { connect } from '../../../../src/client/connect.ts';
+import { createClient } from '../../../../src/client/create-client.ts';
 import { readServerSettings } from '../../../../src/commands/server/flags.ts';
 import { readServeConfig } from '../../../../src/commands/server/serve-config.ts';
 import { createTerminal } from '../../../../src/commands/terminal/terminal.ts';
@@ -61,7 +61,7 @@ async function createSet(t: Test, hasAuth: boolean) {
   };
   const endpoints = replicas.map(({ port }) => `${HOST}:${port}`);
   const open = (login: Partial<ClientOptions> = hasAuth ? ROOT : {}) => {
-    const client = connect({ endpoints, requestTimeoutMs: 120_000, ...login });
+    const client = createClient({ endpoints, requestTimeoutMs: 120_000, ...login });
     t.teardown(() => client.close());
     return client;
   };
@@ -162,7 +162,7 @@ for (const removed of [0, 1]) {
     // Both starts end once a cluster lists their addresses.
     const [first, second, own] = replicas;
     await start(2, { bootstrap: { kind: 'replica', replicas: [own!], ordinal: 0 } });
-    const client = connect({ endpoints: [`${HOST}:${own!.port}`], requestTimeoutMs: 120_000 });
+    const client = createClient({ endpoints: [`${HOST}:${own!.port}`], requestTimeoutMs: 120_000 });
     t.teardown(() => client.close());
     const changes = [first!, second!].map(({ port }) => ({ add: { address: HOST, port } }));
     await change(() => client.changeMembers(changes));

@@ -6,17 +6,17 @@ import { existsSync } from 'node:fs';
 import { inspect } from 'node:util';
 import t from 'tap';
 import { z } from 'zod';
-import { plainOptions, resolveOptions } from '../../../../src/client/extensions/connect-options.ts';
+import { resolveOptions } from '../../../../src/client/extensions/connect-options.ts';
 import {
   connect,
   createQueue,
   ErrorCode,
-  extendClient,
   InvalidValueError,
   KvorumError,
   transact,
   WatchError,
 } from '../../../../src/client/library.ts';
+import { createNode } from '../../../../src/kvorum.ts';
 import { startCluster } from '../../../../src/testing.ts';
 import { startFakeNode } from '../../../support/client/fake-node.ts';
 import { connectPartitionable, untyped } from '../../../support/client/library-cluster.ts';
@@ -68,7 +68,7 @@ t.test('connect takes a string, an array, options or the environment', async (t)
     connect(options),
     connect(cluster.endpoints.join(), options),
     connect(cluster.endpoints, options),
-    extendClient(connect({ endpoints: cluster.endpoints })),
+    connect({ endpoints: cluster.endpoints }),
   ];
   for (const each of clients) {
     await using open = each;
@@ -101,7 +101,7 @@ t.test('the variables apply only without endpoints, and options override them', 
   t.throws(() => resolveOptions({}, { KVORUM_DIAL_TIMEOUT: 'x' }), invalid('KVORUM_DIAL_TIMEOUT'));
 });
 
-t.test('connect reads getters and inherited options, and takes `tls: true`', async (t) => {
+t.test('connect reads getters and inherited options', async (t) => {
   class Settings {
     get endpoints(): readonly string[] {
       return cluster.endpoints;
@@ -110,32 +110,34 @@ t.test('connect reads getters and inherited options, and takes `tls: true`', asy
   const old = connect(new Settings());
   t.teardown(old.close);
   t.strictSame(old.endpoints, cluster.endpoints);
-  const given = plainOptions(Object.create({ endpoints: ['a:1'], tls: true }));
+  const given = Object.create({ endpoints: ['a:1'], tls: {} });
   t.strictSame(resolveOptions(given, {}), { endpoints: ['a:1'], tls: {} });
+  t.throws(() => connect('a:1', untyped({ tls: true })), invalid('tls must be an object'));
+  t.throws(() => connect(untyped(null)), invalid('endpoints must be a string or an array'));
 });
 
-t.test('a null signal counts as omitted, and a recipe takes an ArrayBuffer', async (t) => {
+t.test('a null signal counts as omitted', async (t) => {
   const none = untyped({ signal: null });
   await using watcher = client.watch('lenient', none);
   await watcher.created;
   await client.put('lenient', '1', none);
   const queue = createQueue(client, 'lenient');
-  const [item] = await Promise.all([
-    queue.take(none),
-    queue.add(untyped(Uint8Array.of(1, 2).buffer)),
-  ]);
+  const [item] = await Promise.all([queue.take(none), queue.add(Uint8Array.of(1, 2))]);
   t.strictSame([...item.value], [1, 2]);
 });
 
-t.test('a replacer written for 0.2 still receives Buffers and bigints', async (t) => {
-  await client.put('replaced', 'text');
-  const old = connect({ endpoints: cluster.endpoints, requestTimeoutMs: 60_000 });
-  t.teardown(old.close);
-  const types = (_: string, value: unknown) => (typeof value === 'bigint' ? 'bigint' : value);
-  const pair = await old.get('replaced');
-  t.match(JSON.parse(JSON.stringify(pair, types)), { value: { type: 'Buffer' }, lease: 'bigint' });
-  t.match(inspect(pair), 'value: <Buffer "text">');
-  t.match(JSON.stringify(await extendClient(old).get('replaced')), '"value":"text"');
+t.test('every way to connect gives the same methods and the same results', async (t) => {
+  const node = await createNode({ dataDir: t.testdir() });
+  await using embedded = node.client({ requestTimeoutMs: 60_000 });
+  await using byOptions = connect({ endpoints: cluster.endpoints, requestTimeoutMs: 60_000 });
+  await using byList = connect(cluster.endpoints, { requestTimeoutMs: 60_000 });
+  for (const each of [embedded, byOptions, byList, client.namespace('n/')]) {
+    t.strictSame(Object.keys(each), Object.keys(client));
+    await each.put('same', 'text');
+    t.match(JSON.stringify(await each.get('same')), '"value":"text"');
+    t.strictSame((await each.quotas()).quotas, []);
+  }
+  await node.stop();
 });
 
 t.test('results can be stringified and logged, and still equal plain objects', async (t) => {

@@ -9,7 +9,7 @@ import {
 } from '../../../../include/client.ts';
 import { NO_NODE } from '../../../../include/node.ts';
 import { ErrorCode, FrameType } from '../../../../include/rpc.ts';
-import { connect } from '../../../../src/client/connect.ts';
+import { createClient } from '../../../../src/client/create-client.ts';
 import { PROGRESS_STALL_MS } from '../../../../src/client/operations/watcher.ts';
 import { connectTo, startFakeNode, statusOf } from '../../../support/client/fake-node.ts';
 import { FakeWatches, putAt } from '../../../support/client/fake-watches.ts';
@@ -122,7 +122,7 @@ t.test('a watch fails over to another node when its node stops', async (t) => {
   const first = await startFakeNode(0, watches[0].script);
   const second = await startFakeNode(1, watches[1].script);
   const endpoints = [first.endpoint, second.endpoint];
-  const client = connect({ endpoints }, { random: { below: () => 0 } });
+  const client = createClient({ endpoints }, { random: { below: () => 0 } });
   t.teardown(() => Promise.all([client.close(), second.close()]));
 
   const watcher = client.watch('a');
@@ -166,7 +166,7 @@ t.test('watches leave a leaderless node unless they are restricted to it', async
   const second = await startFakeNode(1, watches[1].script);
   const endpoints = [first.endpoint, second.endpoint];
   const clock = new ManualClock();
-  const client = connect({ endpoints }, { clock, random: { below: () => 0 } });
+  const client = createClient({ endpoints }, { clock, random: { below: () => 0 } });
   t.teardown(() => Promise.all([client.close(), first.close(), second.close()]));
   const watcher = client.watch('a');
   client.watch('b', { endpoint: first.endpoint });
@@ -374,7 +374,7 @@ t.test('many watches share one connection and each receives only its own events'
 });
 
 t.test('watches do not count towards the limit on concurrent requests', async (t) => {
-  const client = connect({ endpoints: ['127.0.0.1:1'], requestTimeoutMs: 50 });
+  const client = createClient({ endpoints: ['127.0.0.1:1'], requestTimeoutMs: 50 });
   const watchers = Array.from({ length: 70_000 }, () => client.watch('a'));
   await t.rejects(client.get('a'), { code: ErrorCode.Unreachable });
   await client.close();

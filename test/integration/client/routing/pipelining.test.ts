@@ -5,7 +5,7 @@ import { CLIENT_CALLS_MAX } from '../../../../include/client.ts';
 import { CLIENT_INFLIGHT_MAX, ErrorCode, FrameType } from '../../../../include/rpc.ts';
 import { createSystemClock } from '../../../../src/base/clock.ts';
 import { createRandom } from '../../../../src/base/random.ts';
-import { connect } from '../../../../src/client/connect.ts';
+import { createClient } from '../../../../src/client/create-client.ts';
 import {
   connectTo,
   headerOf,
@@ -82,7 +82,7 @@ t.test('a queued write is sent to another node when the connection breaks', asyn
 
 t.test('a request beyond CLIENT_CALLS_MAX is rejected with TooManyRequests', async (t) => {
   const node = await startFakeNode(0, () => {});
-  const client = connect({ endpoints: [node.endpoint], requestTimeoutMs: 60_000 });
+  const client = createClient({ endpoints: [node.endpoint], requestTimeoutMs: 60_000 });
   t.teardown(() => node.close());
 
   const reads: Promise<unknown>[] = [];
@@ -146,7 +146,7 @@ t.test(
   'close fails requests in flight, writes with unknown outcome, and rejects new requests',
   async (t) => {
     const node = await startFakeNode(0, () => {});
-    const client = connect({ endpoints: [node.endpoint] });
+    const client = createClient({ endpoints: [node.endpoint] });
     t.teardown(() => node.close());
     const read = client.get('a');
     const write = client.put('a', '1');

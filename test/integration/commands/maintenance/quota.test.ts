@@ -3,12 +3,11 @@
 import { join } from 'node:path';
 import t from 'tap';
 import { ErrorCode } from '../../../../include/rpc.ts';
-import { adminClient } from '../../../../src/client/library.ts';
 import { startOneNode } from '../../../support/commands/one-node.ts';
 
 const node = await startOneNode(t);
 const { run } = node;
-const client = adminClient(node.client);
+const client = node.client;
 await client.put('app/a/1', 'old');
 await client.put('app/a/1', 'value');
 await client.put('app/\x1b[2J/2', '');

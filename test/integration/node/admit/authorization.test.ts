@@ -3,10 +3,9 @@
 /** Authentication and authorization on the native port, over real connections. */
 
 import t, { type Test } from 'tap';
-import type { RangeOptions } from '../../../../include/client.ts';
+import type { Client, OperatorClient, RangeOptions } from '../../../../include/client.ts';
 import { AuthAction, ROOT } from '../../../../include/kvstore.ts';
 import { ErrorCode, KvorumError } from '../../../../include/rpc.ts';
-import type { Client, OperatorClient } from '../../../../src/client/connect.ts';
 import {
   addUser,
   clientOf,

@@ -7,7 +7,7 @@ import { NO_LOG } from '../../../../include/log.ts';
 import { ErrorCode, FrameType } from '../../../../include/rpc.ts';
 import { createSystemClock } from '../../../../src/base/clock.ts';
 import { createRandom } from '../../../../src/base/random.ts';
-import { connect } from '../../../../src/client/connect.ts';
+import { createClient } from '../../../../src/client/create-client.ts';
 import { MemberClient } from '../../../../src/client/routing/member-client.ts';
 import { type OpenStream, openTcp } from '../../../../src/rpc/connections/dial.ts';
 import { createMemoryPair } from '../../../../src/rpc/connections/memory-pair.ts';
@@ -29,7 +29,7 @@ async function start(t: Test): Promise<GrowingCluster> {
 }
 
 function clientWith(t: Test, options: ClientOptions, openStream: OpenStream): Client {
-  const client = connect({ requestTimeoutMs: 30_000, ...options }, { openStream });
+  const client = createClient({ requestTimeoutMs: 30_000, ...options }, { openStream });
   t.teardown(() => client.close());
   return client;
 }

@@ -2,7 +2,7 @@
 
 import { connect as connectHttp2 } from 'node:http2';
 import t from 'tap';
-import type { CoreClient } from '../../../../include/client.ts';
+import type { Client } from '../../../../include/client.ts';
 import { EventKind } from '../../../../include/kvstore.ts';
 import { ErrorCode } from '../../../../include/rpc.ts';
 import { runCommand } from '../../../support/commands/fake-terminal.ts';
@@ -20,7 +20,7 @@ const BLOCKED = { code: ErrorCode.ClientBlocked };
 
 t.test('load and slow requests name the user, address and keys, but no value', async (t) => {
   const { endpoint, gateways } = await startStage(t, { slowRequestMs: 0 });
-  const root = (await enableAuth(t, [endpoint])) as CoreClient;
+  const root = await enableAuth(t, [endpoint]);
   for (const user of ['ann', 'bob', 'eve']) await addUser(root, user, '/', '0');
   const ann = clientOf(t, [endpoint], { user: 'ann', password: PASSWORD });
   const { token } = await root.logIn('bob', PASSWORD);
@@ -107,7 +107,7 @@ t.test('a block stops every protocol, but not health checks or administration', 
 
 t.test("a blocked client's attempts add no log entries", async (t) => {
   const { endpoint, gateways } = await startStage(t);
-  const root = (await enableAuth(t, [endpoint])) as CoreClient;
+  const root = await enableAuth(t, [endpoint]);
   await addUser(root, 'ann', 'a');
   const connect = () => clientOf(t, [endpoint], { user: 'ann', password: PASSWORD });
   const ann = connect();
@@ -148,10 +148,10 @@ t.test('one member lists and blocks the clients of all, and root stays in', asyn
   const first = cluster.client([0]);
   await cluster.addVoter(first);
   await cluster.addVoter(first);
-  const root = (await enableAuth(t, first.endpoints)) as CoreClient;
+  const root = await enableAuth(t, first.endpoints);
   await addUser(root, 'ann', 'a');
   const ann = clientOf(t, cluster.client([1]).endpoints, { user: 'ann', password: PASSWORD });
-  const isComplete = ({ connections, missing }: Awaited<ReturnType<CoreClient['clients']>>) =>
+  const isComplete = ({ connections, missing }: Awaited<ReturnType<Client['clients']>>) =>
     missing.length === 0 && connections.some(({ nodeId }) => nodeId === 1);
   await untilReport(root, isComplete, { user: 'ann' }, () => ann.get('a'));
   await t.rejects(root.blockClients({ user: 'root' }, 60), /has the root role/);

@@ -3,7 +3,7 @@
 import { once } from 'node:events';
 import { connect as connectHttp2 } from 'node:http2';
 import t from 'tap';
-import type { CoreClient } from '../../../../include/client.ts';
+import type { Client } from '../../../../include/client.ts';
 import { STREAM_PAGE_BYTES } from '../../../../include/gateway.ts';
 import { LIMITS } from '../../../../include/limits.ts';
 import { ErrorCode } from '../../../../include/rpc.ts';
@@ -20,7 +20,7 @@ import { http, startStage, untilReport } from '../../../support/node/clients/sta
 const TINY = { bytesPerSecond: 1 };
 const VALUE = 'v'.repeat(100);
 
-const metricsOf = async (client: CoreClient) => metricsText((await client.metrics()).families);
+const metricsOf = async (client: Client) => metricsText((await client.metrics()).families);
 
 t.test('a native client is slowed, and its writes keep their order', async (t) => {
   const { client } = await startStage(t);
@@ -113,7 +113,7 @@ t.test('metrics can label limits by position, and HTTP 429 says when to retry', 
 t.test('an exceeded limit rejects every protocol, and spares what must go on', async (t) => {
   const limits = { ...LIMITS, protectedPrefixes: ['/leases/'] };
   const { endpoint, gateways } = await startStage(t, { limits });
-  const root = (await enableAuth(t, [endpoint])) as CoreClient;
+  const root = await enableAuth(t, [endpoint]);
   await addUser(root, 'ann', '/', '0');
   const { token } = await root.logIn('root', PASSWORD);
   const basic = { authorization: `Basic ${btoa(`root:${PASSWORD}`)}` };

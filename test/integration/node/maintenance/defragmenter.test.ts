@@ -8,7 +8,7 @@ import { AlarmKind } from '../../../../include/kvstore.ts';
 import { type LogFields, NO_LOG } from '../../../../include/log.ts';
 import { DEFRAG_REQUESTS_MAX } from '../../../../include/node.ts';
 import { ErrorCode } from '../../../../include/rpc.ts';
-import { connect } from '../../../../src/client/connect.ts';
+import { createClient } from '../../../../src/client/create-client.ts';
 import { storeFileOf } from '../../../../src/kvstore/lmdb/store-directory.ts';
 import { createSystemDisk } from '../../../../src/node/disk/disk.ts';
 import type { NodeOptions } from '../../../../src/node/node.ts';
@@ -50,7 +50,7 @@ async function startLone(t: Test, more: Partial<NodeOptions> = {}) {
   const log = { ...NO_LOG, info: record, warn: record };
   const disk = { ...createSystemDisk(), measureSpace };
   const lone = await LoneMember.start(t, { dataDir, log, ...more }, { disk });
-  const client = connect({ endpoints: [lone.endpoint], requestTimeoutMs: 60_000 });
+  const client = createClient({ endpoints: [lone.endpoint], requestTimeoutMs: 60_000 });
   t.teardown(() => client.close());
   const logged = async (pattern: RegExp): Promise<void> => {
     await until(() => events.some((event) => pattern.test(event)));
@@ -82,7 +82,7 @@ t.test('every member shrinks while clients write and read and a backup is open',
   };
   const working = work(client);
   for (const [id, { member }] of cluster.nodes) {
-    const own = connect({ endpoints: [`127.0.0.1:${cluster.ports.get(id)}`] });
+    const own = createClient({ endpoints: [`127.0.0.1:${cluster.ports.get(id)}`] });
     await cluster.client([id]).get('marker');
     const backup = await member.background.snapshots.open(BACKUP_LIMITS);
     const { beforeBytes, afterBytes } = await own.defragment();

@@ -23,7 +23,7 @@ import {
 } from '../../../../include/node.ts';
 import { ErrorCode, FrameType, MemberStepKind } from '../../../../include/rpc.ts';
 import { healthProbe } from '../../../../src/base/health-probe.ts';
-import { connect } from '../../../../src/client/connect.ts';
+import { createClient } from '../../../../src/client/create-client.ts';
 import { createLmdbLocation, storeFileOf } from '../../../../src/kvstore/lmdb/store-directory.ts';
 import { openStore } from '../../../../src/kvstore/store.ts';
 import { handleRead } from '../../../../src/node/admit/handlers.ts';
@@ -219,7 +219,7 @@ t.test('a copy that still lists the original address stops no member, and grows'
   await forceCopy(cluster, (place) => ({ listeners: [place] }));
   // A member with listen URLs serves no client at them.
   const { openStream } = cluster.nodes.get(12)!;
-  const copy = connect({ endpoints: ['copy:1'], requestTimeoutMs: 30_000 }, { openStream });
+  const copy = createClient({ endpoints: ['copy:1'], requestTimeoutMs: 30_000 }, { openStream });
   t.teardown(() => copy.close());
   const port = await cluster.choosePort();
   const { added } = await copy.addMember({ address: '127.0.0.1', port, isLearner: true });

@@ -3,7 +3,7 @@
 import t from 'tap';
 import type { PeerStatus } from '../../../../include/node.ts';
 import { FrameType } from '../../../../include/rpc.ts';
-import { connect } from '../../../../src/client/connect.ts';
+import { createClient } from '../../../../src/client/create-client.ts';
 import { discoverNodes } from '../../../../src/client/operations/discovery.ts';
 import {
   connectTo,
@@ -31,7 +31,7 @@ t.test('one endpoint discovers all members, queried once each and sorted by ID',
   const far = await nodeWithPeers(2, []);
   const near = await nodeWithPeers(0, [peer(2, far.port), peer(1, 1)]);
   const first = await nodeWithPeers(1, [peer(0, near.port), peer(2, far.port)]);
-  const client = connect({ endpoints: [first.endpoint] });
+  const client = createClient({ endpoints: [first.endpoint] });
   const nodes = [far, near, first];
   t.teardown(() => Promise.all([client.close(), ...nodes.map((node) => node.close())]));
 
@@ -62,7 +62,7 @@ t.test('an unreachable member is listed with its ID and the error', async (t) =>
 
 t.test('two endpoints of the same node are listed as one node', async (t) => {
   const node = await nodeWithPeers(0, []);
-  const client = connect({ endpoints: [node.endpoint, `localhost:${node.port}`] });
+  const client = createClient({ endpoints: [node.endpoint, `localhost:${node.port}`] });
   t.teardown(() => Promise.all([client.close(), node.close()]));
   t.equal((await discoverNodes(client)).length, 1);
 });
@@ -70,7 +70,7 @@ t.test('two endpoints of the same node are listed as one node', async (t) => {
 t.test('an unreachable endpoint with an unknown ID is listed last', async (t) => {
   const port = await unusedPort();
   const node = await nodeWithPeers(3, []);
-  const client = connect({ endpoints: [`127.0.0.1:${port}`, node.endpoint] });
+  const client = createClient({ endpoints: [`127.0.0.1:${port}`, node.endpoint] });
   t.teardown(() => Promise.all([client.close(), node.close()]));
   const found = await discoverNodes(client);
   t.strictSame(

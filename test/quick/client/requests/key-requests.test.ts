@@ -4,7 +4,7 @@ import t from 'tap';
 import { FROM_KEY, NO_RANGE_END, SortOrder, SortTarget } from '../../../../include/kvstore.ts';
 import { NODE_ID_MAX } from '../../../../include/node.ts';
 import { ErrorCode } from '../../../../include/rpc.ts';
-import { connect } from '../../../../src/client/connect.ts';
+import { createClient } from '../../../../src/client/create-client.ts';
 import {
   compactRequest,
   deleteRequest,
@@ -100,7 +100,7 @@ t.test('a number that does not fit its field is rejected before it is sent', asy
 });
 
 t.test('an invalid argument rejects the promise instead of throwing', async (t) => {
-  const client = connect({ endpoints: ['127.0.0.1:1'] });
+  const client = createClient({ endpoints: ['127.0.0.1:1'] });
   await t.rejects(client.range('a', { limit: 0.5 }), { code: ErrorCode.FrameMalformed });
   await t.rejects(client.status({ endpoint: 'nowhere' }), { code: ErrorCode.BadEndpoint });
   await client.close();

@@ -11,7 +11,7 @@ import {
   type TxnOpResult,
 } from '../../../../include/kvstore.ts';
 import { ErrorCode, FrameType } from '../../../../include/rpc.ts';
-import { connect } from '../../../../src/client/connect.ts';
+import { createClient } from '../../../../src/client/create-client.ts';
 import {
   deleteRequest,
   putRequest,
@@ -174,14 +174,14 @@ t.test('a read-only transaction goes to the pinned endpoint, not the leader', as
     if (asked.sessionHeader === undefined) serve(1)(asked);
     else asked.redirect(redirectTo(leader));
   });
-  const client = connect({ endpoints: [follower.endpoint] });
+  const client = createClient({ endpoints: [follower.endpoint] });
   t.teardown(() => Promise.all([client.close(), leader.close(), follower.close()]));
   t.equal((await client.txn({ then: [{ put: 'a' }] })).nodeId, 0);
   t.equal((await client.txn({ then: [{ get: 'a' }] })).nodeId, 1);
 });
 
 t.test('a malformed transaction is rejected before it is sent', async (t) => {
-  const client = connect({ endpoints: ['127.0.0.1:1'] });
+  const client = createClient({ endpoints: ['127.0.0.1:1'] });
   const refusal = { code: ErrorCode.FrameMalformed };
   await t.rejects(client.txn(untyped({ then: [{}] })), refusal);
   await t.rejects(client.compareAndSwap('a', { version: 0.5 }, 'b'), refusal);

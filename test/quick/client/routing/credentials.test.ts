@@ -13,7 +13,7 @@ import {
 } from '../../../../include/rpc.ts';
 import { createSystemClock } from '../../../../src/base/clock.ts';
 import { createRandom } from '../../../../src/base/random.ts';
-import { connect } from '../../../../src/client/connect.ts';
+import { createClient } from '../../../../src/client/create-client.ts';
 import { type Channel, openChannel } from '../../../../src/client/routing/channel.ts';
 import { gatewayCredentials } from '../../../../src/client/routing/credentials.ts';
 import { parseEndpoint } from '../../../../src/client/routing/endpoint.ts';
@@ -65,7 +65,7 @@ t.test('a client is served anonymously if auth is disabled', async (t) => {
     0,
     guarded(() => ErrorCode.AuthNotEnabled),
   );
-  const client = connect({ endpoints: [node.endpoint], ...ANN });
+  const client = createClient({ endpoints: [node.endpoint], ...ANN });
   t.teardown(() => Promise.all([client.close(), node.close()]));
 
   t.equal(String((await client.get('a'))?.value), 'A');
@@ -157,9 +157,9 @@ t.test('a client without credentials fails with UserEmpty and does not retry', a
 
 t.test('connect rejects a missing password and one that is too long', async (t) => {
   const endpoints = ['127.0.0.1:1'];
-  t.throws(() => connect({ endpoints, user: 'ann' }), { code: ErrorCode.AuthFailed });
+  t.throws(() => createClient({ endpoints, user: 'ann' }), { code: ErrorCode.AuthFailed });
   const password = 'x'.repeat(PASSWORD_BYTES_MAX + 1);
-  t.throws(() => connect({ endpoints, user: 'ann', password }), {
+  t.throws(() => createClient({ endpoints, user: 'ann', password }), {
     code: ErrorCode.PasswordTooLong,
   });
 });

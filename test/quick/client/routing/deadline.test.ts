@@ -2,7 +2,7 @@
 
 import t from 'tap';
 import { ErrorCode } from '../../../../include/rpc.ts';
-import { connect } from '../../../../src/client/connect.ts';
+import { createClient } from '../../../../src/client/create-client.ts';
 import {
   connectTo,
   serve,
@@ -15,7 +15,7 @@ import { until } from '../../../support/wait.ts';
 t.test('if no endpoint is reachable, the error names each one and its failure', async (t) => {
   const ports = [await unusedPort(), await unusedPort()];
   const endpoints = ports.map((port) => `127.0.0.1:${port}`);
-  const client = connect({ endpoints, requestTimeoutMs: 1_000 });
+  const client = createClient({ endpoints, requestTimeoutMs: 1_000 });
   t.teardown(() => client.close());
 
   for (const request of [client.get('a'), client.put('a', '1')]) {
@@ -29,7 +29,7 @@ t.test('if no endpoint is reachable, the error names each one and its failure', 
 });
 
 t.test('the error of a put that was never sent says that it did not take effect', async (t) => {
-  const client = connect({
+  const client = createClient({
     endpoints: [`127.0.0.1:${await unusedPort()}`],
     requestTimeoutMs: 500,
   });
@@ -39,7 +39,7 @@ t.test('the error of a put that was never sent says that it did not take effect'
 
 t.test('a put whose node is lost while it is in flight has an unknown outcome', async (t) => {
   const node = await startFakeNode(0, serve(0));
-  const client = connect({ endpoints: [node.endpoint], requestTimeoutMs: 1_000 });
+  const client = createClient({ endpoints: [node.endpoint], requestTimeoutMs: 1_000 });
   t.teardown(() => client.close());
   await client.put('a', '1');
   node.script = ({ hangUp }) => {
@@ -127,7 +127,7 @@ t.test('a reply after its deadline is dropped and does not affect later requests
 t.test('each request has its own timeout', async (t) => {
   const { promise: asked, resolve } = Promise.withResolvers<void>();
   const node = await startFakeNode(0, () => resolve());
-  const client = connect({ endpoints: [node.endpoint], requestTimeoutMs: 60_000 });
+  const client = createClient({ endpoints: [node.endpoint], requestTimeoutMs: 60_000 });
   t.teardown(() => node.close());
   const long = client.get('a');
   await asked;

@@ -2,7 +2,7 @@
 
 import t from 'tap';
 import { ErrorCode } from '../../../../include/rpc.ts';
-import { connect } from '../../../../src/client/connect.ts';
+import { createClient } from '../../../../src/client/create-client.ts';
 import { formatEndpoint, parseEndpoint } from '../../../../src/client/routing/endpoint.ts';
 
 const good = [
@@ -39,18 +39,18 @@ const bad = [
 for (const text of bad) {
   t.test(`${JSON.stringify(text)} is rejected`, async (t) => {
     t.throws(() => parseEndpoint(text), { code: ErrorCode.BadEndpoint });
-    t.throws(() => connect({ endpoints: [text] }), { code: ErrorCode.BadEndpoint });
+    t.throws(() => createClient({ endpoints: [text] }), { code: ErrorCode.BadEndpoint });
   });
 }
 
 t.test('connect rejects an empty endpoint list and one that is too long', async (t) => {
-  t.throws(() => connect({ endpoints: [] }), { code: ErrorCode.BadEndpoint });
+  t.throws(() => createClient({ endpoints: [] }), { code: ErrorCode.BadEndpoint });
   const many = Array.from({ length: 257 }, (_, i) => `10.0.0.1:${i + 1}`);
-  t.throws(() => connect({ endpoints: many }), { code: ErrorCode.BadEndpoint });
+  t.throws(() => createClient({ endpoints: many }), { code: ErrorCode.BadEndpoint });
 });
 
 t.test('duplicate endpoints are merged', async (t) => {
-  const client = connect({ endpoints: ['localhost:1', 'http://localhost:1', 'localhost:2'] });
+  const client = createClient({ endpoints: ['localhost:1', 'http://localhost:1', 'localhost:2'] });
   t.strictSame(client.endpoints, ['localhost:1', 'localhost:2']);
   await client.close();
 });

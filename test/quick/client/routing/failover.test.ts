@@ -2,7 +2,7 @@
 
 import t from 'tap';
 import { ErrorCode, FrameType } from '../../../../include/rpc.ts';
-import { connect } from '../../../../src/client/connect.ts';
+import { createClient } from '../../../../src/client/create-client.ts';
 import {
   connectTo,
   type FakeNode,
@@ -20,7 +20,7 @@ t.test('reads and writes skip an unreachable endpoint', async (t) => {
   t.teardown(() => node.close());
 
   for (const pin of [0, 1]) {
-    const client = connect({ endpoints }, { random: { below: () => pin } });
+    const client = createClient({ endpoints }, { random: { below: () => pin } });
     t.equal((await client.get('a'))?.value.toString(), 'A');
     await client.put('a', '1');
     await client.close();
@@ -30,7 +30,7 @@ t.test('reads and writes skip an unreachable endpoint', async (t) => {
 t.test('reads stick to one endpoint', async (t) => {
   const nodes = await Promise.all([0, 1, 2].map((id) => startFakeNode(id, serve(id))));
   const endpoints = nodes.map((node) => node.endpoint);
-  const client = connect({ endpoints }, { random: { below: () => 1 } });
+  const client = createClient({ endpoints }, { random: { below: () => 1 } });
   t.teardown(() => Promise.all([client.close(), ...nodes.map((node) => node.close())]));
 
   for (let i = 0; i < 20; i += 1) await client.get('a');
@@ -45,7 +45,7 @@ t.test('a client with one endpoint fails over to discovered members', async (t) 
   const nodes = await Promise.all([0, 1, 2].map((id) => startFakeNode(id, serve(id))));
   const [first, second, third] = nodes as [FakeNode, FakeNode, FakeNode];
   for (const node of nodes) node.members = nodes;
-  const client = connect({ endpoints: [first.endpoint] });
+  const client = createClient({ endpoints: [first.endpoint] });
   t.teardown(() => Promise.all([client.close(), second.close(), third.close()]));
 
   await client.put('a', '1');
@@ -65,7 +65,7 @@ t.test('DataLoss from the only configured endpoint is reported without failover'
   });
   const second = await startFakeNode(1, serve(1));
   first.members = [first, second];
-  const client = connect({ endpoints: [first.endpoint] });
+  const client = createClient({ endpoints: [first.endpoint] });
   t.teardown(() => Promise.all([client.close(), first.close(), second.close()]));
 
   await client.put('a', '1');
@@ -98,7 +98,7 @@ t.test('without sessions, a put on a broken connection fails with unknown outcom
 
 t.test('a client reconnects after its node restarts', async (t) => {
   const before = await startFakeNode(0, serve(0));
-  const client = connect({ endpoints: [before.endpoint] });
+  const client = createClient({ endpoints: [before.endpoint] });
   await client.put('a', '1');
   await before.close();
 

@@ -3,7 +3,7 @@
 import t from 'tap';
 import { type ClientEvent, REDIRECT_HOPS_MAX } from '../../../../include/client.ts';
 import { ErrorCode } from '../../../../include/rpc.ts';
-import { connect } from '../../../../src/client/connect.ts';
+import { createClient } from '../../../../src/client/create-client.ts';
 import {
   connectTo,
   redirectTo,
@@ -17,7 +17,7 @@ t.test('a put to a follower reaches the leader, which need not be an endpoint', 
   const leader = await startFakeNode(0, serve(0));
   const follower = await startFakeNode(1, ({ redirect }) => redirect(redirectTo(leader)));
   const events: ClientEvent[] = [];
-  const client = connect({
+  const client = createClient({
     endpoints: [follower.endpoint],
     onEvent: (event) => events.push(event),
   });
@@ -34,7 +34,7 @@ t.test('a put to a follower reaches the leader, which need not be an endpoint', 
 t.test('the leader is cached, so later writes skip the follower', async (t) => {
   const leader = await startFakeNode(0, serve(0));
   const follower = await startFakeNode(1, ({ redirect }) => redirect(redirectTo(leader)));
-  const client = connect({ endpoints: [follower.endpoint] });
+  const client = createClient({ endpoints: [follower.endpoint] });
   t.teardown(() => Promise.all([client.close(), leader.close(), follower.close()]));
 
   await client.put('a', '1');
@@ -50,7 +50,7 @@ t.test('reads stay on the pinned endpoint even when the leader is known', async 
     if (asked.request.type === 0x11) serve(1)(asked);
     else asked.redirect(redirectTo(leader));
   });
-  const client = connect({ endpoints: [follower.endpoint] });
+  const client = createClient({ endpoints: [follower.endpoint] });
   t.teardown(() => Promise.all([client.close(), leader.close(), follower.close()]));
 
   await client.put('a', '1');
@@ -63,7 +63,7 @@ t.test('a request in a redirect loop backs off and fails at its deadline', async
   const second = await startFakeNode(1, ({ redirect }) => redirect(redirectTo(first)));
   first.script = ({ redirect }) => redirect(redirectTo(second));
   const clock = new ManualClock();
-  const client = connect({ endpoints: [first.endpoint], requestTimeoutMs: 1_000 }, { clock });
+  const client = createClient({ endpoints: [first.endpoint], requestTimeoutMs: 1_000 }, { clock });
   t.teardown(() => Promise.all([client.close(), first.close(), second.close()]));
   const askedCount = (): number => first.requests.length + second.requests.length;
 
@@ -103,7 +103,7 @@ t.test('after a redirect to an unreachable leader, the follower is retried', asy
     if (follower.requests.length > 2) serve(1)(asked);
     else asked.redirect({ leaderId: 0, address: '127.0.0.1', port });
   });
-  const client = connect({ endpoints: [follower.endpoint] });
+  const client = createClient({ endpoints: [follower.endpoint] });
   t.teardown(() => Promise.all([client.close(), follower.close()]));
 
   t.equal((await client.put('a', '1')).nodeId, 1);
@@ -113,7 +113,7 @@ t.test('after a redirect to an unreachable leader, the follower is retried', asy
 t.test('a cached leader is forgotten when it responds with NotLeader', async (t) => {
   const old = await startFakeNode(0, serve(0));
   const follower = await startFakeNode(1, ({ redirect }) => redirect(redirectTo(old)));
-  const client = connect({ endpoints: [follower.endpoint] });
+  const client = createClient({ endpoints: [follower.endpoint] });
   t.teardown(() => Promise.all([client.close(), old.close(), follower.close()]));
 
   await client.put('a', '1');
@@ -128,7 +128,7 @@ t.test('the client fails over to the nodes that a stopping node names, last firs
   const leader = await startFakeNode(0, serve(0));
   const follower = await startFakeNode(1, serve(1));
   const stopping = await startFakeNode(2, serve(2));
-  const client = connect({ endpoints: [stopping.endpoint] });
+  const client = createClient({ endpoints: [stopping.endpoint] });
   t.teardown(() => Promise.all([client.close(), leader.close(), follower.close()]));
 
   await client.put('a', '1');

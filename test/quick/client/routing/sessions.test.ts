@@ -2,7 +2,7 @@
 
 import t from 'tap';
 import { ErrorCode, FrameType, type Request } from '../../../../include/rpc.ts';
-import { connect } from '../../../../src/client/connect.ts';
+import { createClient } from '../../../../src/client/create-client.ts';
 import { connectTo, redirectTo, serve, startFakeNode } from '../../../support/client/fake-node.ts';
 import { until } from '../../../support/wait.ts';
 
@@ -29,7 +29,7 @@ t.test('closing a client ends its session without waiting for a response', async
     if (asked.request.type === FrameType.SessionEnd) resolve(asked.request);
     else serve(0)(asked);
   });
-  const client = connect({ endpoints: [node.endpoint] });
+  const client = createClient({ endpoints: [node.endpoint] });
   t.teardown(() => node.close());
   await client.put('a', '1');
   await client.close();
@@ -227,7 +227,7 @@ t.test('a session is opened at the leader', async (t) => {
   const leader = await startFakeNode(0, serve(0));
   const follower = await startFakeNode(1, serve(1));
   follower.onSession = ({ redirect }) => redirect(redirectTo(leader));
-  const client = connect({ endpoints: [follower.endpoint] });
+  const client = createClient({ endpoints: [follower.endpoint] });
   t.teardown(() => Promise.all([client.close(), leader.close(), follower.close()]));
   t.equal((await client.put('a', '1')).nodeId, 0);
   t.equal(leader.sessionCount(), 1);
@@ -252,7 +252,7 @@ t.test('if no session can be opened, writes report the reason at their deadline'
 t.test('close fails writes that are waiting for a session with Stopped', async (t) => {
   const node = await startFakeNode(0, serve(0));
   node.onSession = () => {};
-  const client = connect({ endpoints: [node.endpoint] });
+  const client = createClient({ endpoints: [node.endpoint] });
   t.teardown(() => node.close());
   const write = client.put('a', '1');
   await until(() => node.sessionCount() !== 0);

@@ -1,10 +1,10 @@
 /** The writes of one client take effect in the order of the calls. */
 
 import t, { type Test } from 'tap';
+import type { Client } from '../../../../include/client.ts';
 import { ErrorCode, FrameType, type Request } from '../../../../include/rpc.ts';
 import { createSystemClock } from '../../../../src/base/clock.ts';
 import { createRandom } from '../../../../src/base/random.ts';
-import type { Client } from '../../../../src/client/connect.ts';
 import {
   connectTo,
   headerOf,

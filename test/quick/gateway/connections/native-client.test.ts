@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { connect as connectTcp, type Socket } from 'node:net';
 import t, { type Test } from 'tap';
 import { FrameType } from '../../../../include/rpc.ts';
-import { connect } from '../../../../src/client/connect.ts';
+import { createClient } from '../../../../src/client/create-client.ts';
 import { writeHello } from '../../../../src/rpc/codecs/connection.ts';
 import { bytesOf } from '../../../../src/sim/faults/frames.ts';
 import { startInProcess } from '../../../support/gateway/in-process.ts';
@@ -28,7 +28,7 @@ async function readAll(socket: Socket): Promise<Buffer> {
 
 t.test('a native client works when given the etcd client port', async (t) => {
   const { port } = await startInProcess(t);
-  const client = connect({ endpoints: [`127.0.0.1:${port}`] });
+  const client = createClient({ endpoints: [`127.0.0.1:${port}`] });
   t.teardown(() => client.close());
   await client.put('a', '10');
   t.equal((await client.get('a'))?.value.toString(), '10');

@@ -4,12 +4,8 @@ import type { Duplex } from 'node:stream';
 import { AuthAction, PermissionType } from '../../../../include/kvstore.ts';
 import type { Clock, Timer } from '../../../../src/base/clock.ts';
 import { createRandom } from '../../../../src/base/random.ts';
-import {
-  type ConnectedClient,
-  type ConnectOptions,
-  connect,
-  extendClient,
-} from '../../../../src/client/library.ts';
+import { connectIn } from '../../../../src/client/connect.ts';
+import type { ConnectedClient, ConnectOptions } from '../../../../src/client/library.ts';
 import { PLAIN_PASSWORDS } from '../../../../src/sim/workloads/auth-workload.ts';
 import { EventKind } from '../../../../src/sim/world/host.ts';
 import { HostClock } from '../../../../src/sim/world/host-clock.ts';
@@ -131,7 +127,7 @@ export class Stage {
       }
     };
     const endpoints = machines.map(({ name, port }) => `${name}:${port}`);
-    const client = extendClient(connect({ endpoints, ...options }, environment));
+    const client = connectIn(environment, { endpoints, ...options });
     const actor: Actor = { client, timers, sockets, isolate, onStep: ignore };
     this.actors.push(actor);
     return actor;

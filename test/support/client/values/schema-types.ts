@@ -1,8 +1,8 @@
 /** Programs that must compile, and lines that must not. schema-types.test.ts checks this file. */
 
 import { z } from 'zod';
+import type { ConnectedClient } from '../../../../include/client.ts';
 import type { Collection, Schema, TypedKey } from '../../../../include/client-values.ts';
-import type { ConnectedClient } from '../../../../include/connected-client.ts';
 import type { WorkQueue } from '../../../../include/work-queue.ts';
 
 const split = z.string().transform((text) => text.split(','));
@@ -15,7 +15,7 @@ export async function writeInput(client: ConnectedClient): Promise<void> {
   const input = { hosts: 'a,b', tags: 'x' };
   await routes.put('a', input);
   await routes.create('a', input);
-  await routes.update('a', () => input);
+  await routes.update('a', () => input, { raw: true });
   const txn = client.transaction().put(routes.at('a'), input).get(routes.at('a'));
   (await txn.commit()).results[1]?.hosts satisfies string[] | undefined;
   const queue = client.workQueue('jobs', { schema: Route });
@@ -23,10 +23,10 @@ export async function writeInput(client: ConnectedClient): Promise<void> {
   (await queue.take()).value.hosts satisfies string[];
 
   const lists = client.json('lists/', { schema: z.array(Route) });
-  await lists.update('a', async (old = []) => [...old, input]);
-  await lists.update('a', (old = []) => old.map((route) => ({ ...route, hosts: 'c' })));
-  await client.json('flags/', { schema: Flag }).update('a', () => ({ level: 'high' }));
+  await lists.update('a', async (old = []) => [...old, input], { raw: true });
 
+  // @ts-expect-error: without raw, an update throws if the schema alters its result
+  await routes.update('a', () => input);
   // @ts-expect-error: tags is missing
   await routes.put('a', { hosts: 'a' });
   // @ts-expect-error: a number is neither input nor output
@@ -63,45 +63,19 @@ export async function writeOutput(client: ConnectedClient, stub: Collection<Flag
   stub satisfies ReturnType<typeof client.json<Flag>>;
   const plain = client.json('', { schema: z.object({ n: z.number() }) });
   client.json<{ n: number }>() satisfies typeof plain;
-  ({
-    json: (prefix, options) => client.json(`test/${prefix}`, options),
-    workQueue: (name, options) => client.workQueue(`test/${name}`, options),
-  }) satisfies Partial<ConnectedClient>;
 }
 
-/** Stubs and helpers that take their types from a collection or a queue. */
-export function deriveTypes(
-  client: ConnectedClient,
-  stub: Collection<Flag>,
-  jobs: WorkQueue<Flag>,
-): void {
+/** Helpers that take their types from a collection or a queue accept the schema's input. */
+export function deriveTypes(client: ConnectedClient): void {
   const flags = client.json('flags/', { schema: Flag });
   const routes = client.json('routes/', { schema: Route });
   const queue = client.workQueue('flags', { schema: Flag });
-  stub satisfies typeof flags;
-  jobs satisfies typeof queue;
-  client.json<z.output<typeof Route>>() satisfies typeof routes;
   routes satisfies Collection<z.output<typeof Route>>;
-  (flag: Parameters<typeof flags.put | typeof flags.create>[1]): Flag => flag;
-  (flag: Parameters<typeof queue.add>[0]): Flag => flag;
+  ({ level: 'low' }) satisfies Parameters<typeof flags.put | typeof flags.create>[1];
+  ({ level: 'low' }) satisfies Parameters<typeof queue.add>[0];
   (result: Awaited<ReturnType<typeof flags.update>>): Flag => result.value;
-  const stored = new Map<string, Flag>();
-  ({
-    put: async (key, flag) => ({ revision: stored.set(key, flag).size }),
-    create: async (_key, flag) => flag.up,
-    update: async (key, change) => {
-      const value = await change(stored.get(key));
-      return { value, revision: stored.set(key, value).size };
-    },
-  }) satisfies Partial<typeof flags>;
-  ({
-    put: (key, flag, options) => flags.put(key, flag, options),
-    update: (key, change, options) => flags.update(key, change, options),
-  }) satisfies Partial<typeof flags>;
-  ((key, change, options) => flags.update(key, change, options)) satisfies typeof stub.update;
   flags satisfies Pick<Collection<z.input<typeof Flag>>, 'put' | 'create'>;
   queue satisfies Pick<WorkQueue<z.input<typeof Flag>>, 'add'>;
-  client.json<z.input<typeof Flag>>().put satisfies typeof flags.put;
 }
 
 export async function updateRaw(client: ConnectedClient): Promise<void> {
@@ -115,7 +89,7 @@ export async function updateRaw(client: ConnectedClient): Promise<void> {
     raw: true,
   });
   await client.json<number>().update('a', (count = 0) => count + 1, { raw: true });
-  await routes.update('a', (old) => ({ ...old!, tags: old!.tags.join() }), { ttlSeconds: 1 });
+  await routes.update('a', (old) => ({ ...old!, tags: old!.tags.slice(1) }), { ttlSeconds: 1 });
   const output = (old?: z.output<typeof Route>): z.output<typeof Route> => old!;
   // @ts-expect-error: the function receives and returns the input
   await routes.update('a', output, { raw: true });

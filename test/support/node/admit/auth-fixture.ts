@@ -1,6 +1,7 @@
 /** Test helpers that enable authentication, add users and create clients. */
 
 import type { Test } from 'tap';
+import type { Client, ClientOptions } from '../../../../include/client.ts';
 import {
   AuthAction,
   type AuthRequest,
@@ -8,7 +9,7 @@ import {
   PermissionType,
   ROOT,
 } from '../../../../include/kvstore.ts';
-import { type Client, type ClientOptions, connect } from '../../../../src/client/connect.ts';
+import { createClient } from '../../../../src/client/create-client.ts';
 
 /** The lowest bcrypt cost. */
 const COST = 4;
@@ -61,7 +62,7 @@ export function clientOf(
   endpoints: readonly string[],
   who: Pick<ClientOptions, 'user' | 'password' | 'token' | 'tls'> = {},
 ): Client {
-  const client = connect({ endpoints, requestTimeoutMs: 30_000, ...who });
+  const client = createClient({ endpoints, requestTimeoutMs: 30_000, ...who });
   t.teardown(() => client.close());
   return client;
 }

@@ -3,7 +3,7 @@
 import { request } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Test } from 'tap';
-import type { ClientsOptions, CoreClient } from '../../../../include/client.ts';
+import type { Client, ClientsOptions } from '../../../../include/client.ts';
 import type { ClientsReply } from '../../../../include/rpc.ts';
 import { createThreadSlots } from '../../../../src/gateway/threads/shared-counters.ts';
 import type { NodeOptions } from '../../../../src/node/node.ts';
@@ -25,7 +25,7 @@ export async function startStage(t: Test, options: Partial<NodeOptions> = {}) {
       return `127.0.0.1:${gateway.ports[0]}`;
     }),
   );
-  const client = clientOf(t, [endpoint]) as CoreClient;
+  const client = clientOf(t, [endpoint]) as Client;
   return { endpoint, member, client, gateways: gateways as [string, string] };
 }
 
@@ -42,7 +42,7 @@ export async function http(target: string, body?: object, headers = {}): Promise
 
 /** Polls until a report satisfies `isDone`. @param cause repeats load, whose samples expire */
 export function untilReport(
-  client: CoreClient,
+  client: Client,
   isDone: (report: ClientsReply) => boolean,
   options: ClientsOptions = {},
   cause = async (): Promise<unknown> => undefined,

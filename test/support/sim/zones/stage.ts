@@ -4,7 +4,7 @@ import type { Client } from '../../../../include/client.ts';
 import { Role } from '../../../../include/node.ts';
 import { PRIORITY_WAIT_ELECTIONS } from '../../../../include/placement.ts';
 import { createRandom, type Random } from '../../../../src/base/random.ts';
-import { connect } from '../../../../src/client/connect.ts';
+import { createClient } from '../../../../src/client/create-client.ts';
 import type { SimNode } from '../../../../src/sim/cluster/sim-node.ts';
 import { Run, type RunOptions } from '../../../../src/sim/run.ts';
 import { EventKind, type Host } from '../../../../src/sim/world/host.ts';
@@ -82,7 +82,7 @@ export class Stage {
       zoneOf(from) === zoneOf(to) ? 0 : remoteness[zoneOf(from)]! + remoteness[zoneOf(to)]!;
     const process = world.spawn(world.createHost('operator'));
     this.clientZone = zoneOf(process.host);
-    this.client = connect(
+    this.client = createClient(
       { endpoints: cluster.endpoints, zone: `z${this.clientZone}`, requestTimeoutMs: 15_000 },
       {
         clock: new HostClock(world, 0, 1).clockOf(process),

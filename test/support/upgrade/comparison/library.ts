@@ -6,17 +6,18 @@
 import { join } from 'node:path';
 import { z } from 'zod';
 import { AuthAction, AuthQueryKind } from '../../../../include/auth.ts';
-import type { AdminClient } from '../../../../include/connected-client.ts';
+import type { ConnectedClient } from '../../../../include/client.ts';
 import { DowngradeAction } from '../../../../include/kvstore.ts';
 import { protocolVersionOf } from '../../../../include/release.ts';
 import { freePorts } from '../../free-ports.ts';
+import { isRemoved } from '../../released/removed-exports.ts';
 import type { Noise } from './differences.ts';
 import { type Case, LEASE, PASSWORD, type Result, type Stage, USERS, type User } from './stage.ts';
 
 type Library = typeof import('../../../../src/kvorum.ts') &
   typeof import('../../../../src/testing.ts');
 
-type Call = (client: AdminClient, library: Library, stage: Stage) => unknown;
+type Call = (client: ConnectedClient, library: Library, stage: Stage) => unknown;
 
 const ALL = { prefix: true };
 const learner = ({ sparePort: port }: Stage) => ({ address: '127.0.0.1', port, isLearner: true });
@@ -37,7 +38,6 @@ const ARGUMENTS: Readonly<
   history: ['app/mode'],
   grantLease: [600, { id: 7n }],
   holdLease: [600, { id: 7n }],
-  keepLease: [LEASE],
   adoptLease: [LEASE],
   revokeLease: [LEASE],
   keepAliveLease: [LEASE],
@@ -75,7 +75,6 @@ const ARGUMENTS: Readonly<
   filterRanges: ['reader', true],
   logIn: ['alice', PASSWORD],
   changeAuth: [{ action: AuthAction.RoleAdd, role: 'writer' }],
-  askAuth: [{ question: AuthQueryKind.Status, name: '' }],
   queryAuth: [{ question: AuthQueryKind.Status, name: '' }],
   lock: ['deploy'],
   tryLock: ['deploy'],
@@ -141,8 +140,6 @@ const PROGRAMS: Readonly<Record<string, Call>> = {
     );
   },
   connect: (client) => Object.fromEntries(Object.entries(client)),
-  adminClient: (client, { adminClient }) => adminClient(client).quotas(),
-  extendClient: (client, { extendClient }) => extendClient(client).text('app/').get('mode'),
   createBarrier: (client, { createBarrier }) => {
     const barrier = createBarrier(client, 'app/barrier');
     return inOrder(barrier.raise, barrier.raise, barrier.release, barrier.wait);
@@ -228,8 +225,9 @@ export async function libraryCases(directory: string): Promise<Case[]> {
       },
     }),
   );
+  const names = [...functionsOf(library), ...methods].filter((name) => !isRemoved(name));
   // A node of its own has no users.
-  const calls = [...functionsOf(library), ...methods].flatMap((name) =>
+  const calls = names.flatMap((name) =>
     (/^(createNode|startCluster)$/.test(name) ? USERS.slice(0, 1) : USERS).map(
       (user): Case => ({
         name: `${user}: ${name}()`,
@@ -300,7 +298,7 @@ function methodCall(name: string): Call {
 async function call(stage: Stage, user: User, program: Call): Promise<Result> {
   const library = await load(stage.release.directory);
   const options = { token: stage.tokens[user], requestTimeoutMs: 60_000, dialTimeoutMs: 60_000 };
-  const client = library.adminClient(library.connect(stage.endpoint, options));
+  const client = library.connect(stage.endpoint, options);
   try {
     return {
       isSuccess: true,
@@ -330,7 +328,8 @@ async function plain(given: unknown): Promise<unknown> {
   if (Symbol.asyncIterator in value) {
     for await (const first of value as AsyncIterable<unknown>) return { first: await plain(first) };
   }
-  const entries = value instanceof Map ? [...value] : Object.entries(value);
+  const entries =
+    value instanceof Map ? [...value] : Object.entries(value).filter(([name]) => !isRemoved(name));
   if (value instanceof Error) entries.push(['name', value.name], ['message', value.message]);
   return Object.fromEntries(
     await Promise.all(entries.map(async ([name, part]) => [name, await plain(part)])),

@@ -12,7 +12,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Test } from 'tap';
 import { AuthAction, PermissionType } from '../../../../include/auth.ts';
 import type { OperatorClient } from '../../../../include/client.ts';
-import { connect } from '../../../../src/client/connect.ts';
+import { createClient } from '../../../../src/client/create-client.ts';
 import { createCluster, type ProcessCluster, runCommand } from '../../cluster/processes.ts';
 import { freePorts } from '../../free-ports.ts';
 import { toJson } from '../../released/contents.ts';
@@ -201,7 +201,7 @@ export class Stage {
     const { directory } = this.#cluster;
     for (const path of [this.work, this.given]) mkdirSync(path);
     await this.#start(release);
-    const anonymous = connect({ endpoints: [this.endpoint], requestTimeoutMs: 60_000 });
+    const anonymous = createClient({ endpoints: [this.endpoint], requestTimeoutMs: 60_000 });
     for (const user of USERS) {
       await addUser(anonymous, user);
       await anonymous.addRole(user);
@@ -293,7 +293,7 @@ export class Stage {
     this.release = release;
     this.#lastRead = undefined;
     const login = { user: 'root', password: PASSWORD };
-    this.root = connect({ endpoints: [this.endpoint], requestTimeoutMs: 60_000, ...login });
+    this.root = createClient({ endpoints: [this.endpoint], requestTimeoutMs: 60_000, ...login });
     await this.untilUpgraded();
   }
 

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import type { Client } from '../../../../../include/client.ts';
 import { ErrorCode } from '../../../../../include/rpc.ts';
-import { connect } from '../../../../../src/client/connect.ts';
+import { createClient } from '../../../../../src/client/create-client.ts';
 import { decodeMeta, encodeMeta } from '../../../../../src/etcd/bbolt/page.ts';
 import { startNode } from '../../../../../src/node/node.ts';
 import { parseNodesConf } from '../../../../../src/node/peers/nodes-conf.ts';
@@ -41,7 +41,7 @@ async function restored<T>(
     nodes.push(await startNode({ ...nodeOptionsOf(t, id, cluster, dataDir), ...timing }));
   }
   const clients = ports.map((port) =>
-    connect({ endpoints: [`127.0.0.1:${port}`], requestTimeoutMs: 30_000 }),
+    createClient({ endpoints: [`127.0.0.1:${port}`], requestTimeoutMs: 30_000 }),
   );
   try {
     return await use(...clients);

@@ -1,7 +1,7 @@
 /** The operator's own machine, from which client commands run. */
 
 import type { OperatorClient } from '../../../../../include/client.ts';
-import { connect } from '../../../../../src/client/connect.ts';
+import { createClient } from '../../../../../src/client/create-client.ts';
 import type { Process } from '../../../../../src/sim/world/host.ts';
 import { HostClock } from '../../../../../src/sim/world/host-clock.ts';
 import type { Site } from '../site.ts';
@@ -30,7 +30,7 @@ export class Workstation {
       random: site.fork(),
       openStream: site.network.dialerFor(this.#process),
     };
-    const client = connect({ endpoints, requestTimeoutMs }, environment);
+    const client = createClient({ endpoints, requestTimeoutMs }, environment);
     this.#clients.push(client);
     return client;
   }
