@@ -55,6 +55,15 @@ export function findRejection(rules: AccessRules, request: Request): Rejection |
 }
 
 /**
+ * Returns true if a request may use the browser's cookies. As in CORS, `*` does not extend to
+ * credentials: any page could then act as the user.
+ */
+export function maySendCookies(rules: AccessRules, request: Request): boolean {
+  const origins = rules.origins.filter((origin) => origin !== '*');
+  return findRejection({ ...rules, origins }, request) === undefined;
+}
+
+/**
  * Returns true if a page may have made a GET without the user's knowledge, as for an image. Only
  * under a secure origin does a browser show the difference. A GET that writes must check this.
  */

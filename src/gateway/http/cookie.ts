@@ -19,8 +19,13 @@ const TOKEN = /^[\w.=+/-]*$/;
 /** Returns the token in the session cookie, but only for a same-origin request under `/ui/`. */
 export function cookieToken(exchange: Pick<Exchange, 'header' | 'path'>): string | undefined {
   if (!exchange.path.startsWith('/ui/') || isCrossOrigin(exchange)) return undefined;
-  const pairs = (exchange.header('cookie') ?? '').split(/; */);
-  return pairs.find((pair) => pair.startsWith(`${NAME}=`))?.slice(NAME.length + 1);
+  return cookieOf(exchange.header('cookie'), NAME);
+}
+
+/** Returns the first value of a cookie in a Cookie header, without quotes (RFC 6265 4.1.1). */
+export function cookieOf(header: string | undefined, name: string): string | undefined {
+  const pair = header?.split(/; */).find((each) => each.startsWith(`${name}=`));
+  return pair?.slice(name.length + 1).replace(/^"(.*)"$/, '$1');
 }
 
 /** Returns the principal named by the cookie, or else by the `authorization` header. */

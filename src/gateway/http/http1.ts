@@ -11,7 +11,7 @@ import type { Socket } from 'node:net';
 import { type AccessRules, DEFAULT_ACCESS } from '../../../include/gateway.ts';
 import { Outbox, type Outboxes } from '../calls/outbox.ts';
 import { HEADER_LIST_BYTES_MAX } from '../http2/hpack.ts';
-import { findRejection, type Rejection } from './access-rules.ts';
+import { findRejection, maySendCookies, type Rejection } from './access-rules.ts';
 import {
   backlogOf,
   type Exchange,
@@ -96,8 +96,10 @@ export class Http1Server {
     );
     this.#server.on('upgrade', (request: IncomingMessage, socket: Socket, head: Buffer) => {
       socket.on('error', () => undefined); // 'close' follows
-      const rejection = findRejection(access, { header: (name) => headerOf(request, name) });
+      const sent = { header: (name: string) => headerOf(request, name) };
+      const rejection = findRejection(access, sent);
       if (rejection !== undefined) return rejectUpgrade(socket, rejection);
+      if (!maySendCookies(access, sent)) delete request.headers.cookie;
       void import('./web-socket.ts').then(({ openWebSocket }) => {
         openWebSocket(request, socket, head, outboxes, (webSocket) => {
           this.#forget(socket);

@@ -4,6 +4,7 @@
  * connection. This lets a browser watch keys and keep leases alive.
  *
  * The token goes in a header that a browser can set: `Sec-WebSocket-Protocol: Bearer, TOKEN`.
+ * Without one, it comes from the cookie `token`, if the access rules have left the cookies in place.
  *
  * The `ws` package does the handshake and the framing. It buffers a message until it is complete,
  * so those bytes are reported to the call, which applies its size limit and the shared budget.
@@ -16,6 +17,7 @@ import type { Duplex } from 'node:stream';
 import { type WebSocket, WebSocketServer } from 'ws';
 import { STREAM_QUEUED_BYTES_MAX } from '../../../include/gateway.ts';
 import { Outbox, type Outboxes } from '../calls/outbox.ts';
+import { cookieOf } from './cookie.ts';
 import { backlogOf, type Exchange, type ExchangeListener, splitTarget } from './exchange.ts';
 
 /** Close status codes (RFC 6455 section 7.4.1). */
@@ -65,6 +67,9 @@ export function openWebSocket(
     headers[PROTOCOL_HEADER] = 'Bearer';
     headers.authorization = `Bearer ${token}`;
   }
+  // A cookie comes last, because any application on the same host may have set it.
+  const cookie = cookieOf(headers.cookie, 'token');
+  if (cookie) headers.authorization ??= `Bearer ${cookie}`;
   server.handleUpgrade(request, socket, head, (webSocket) => {
     onOpen(new WebSocketExchange(request, socket, webSocket, outboxes));
   });

@@ -243,25 +243,40 @@ t.test('a token is accepted in every header that recent etcd releases accept', a
   t.equal(await get({ 'grpc-metadata-token': ann }), 200);
   t.equal(await get({ token: ann }), 400, 'no metadata');
   t.equal(await get({ authorization: 'x'.repeat(5_000) }), 401, 'an oversized token');
+});
 
-  // A browser cannot set headers on a WebSocket, so it sends the token as the subprotocol.
+/** Creates a watch of `a` over a WebSocket. Returns `created`, or the reason for its rejection. */
+async function watchOverWebSocket(endpoint: string, headers: object): Promise<string> {
   const call = httpRequest(`http://${endpoint}/v3/watch`, {
     headers: {
       ...{ connection: 'Upgrade', upgrade: 'websocket', 'sec-websocket-version': '13' },
       'sec-websocket-key': Buffer.alloc(16).toString('base64'),
-      'sec-websocket-protocol': `Bearer, ${ann}`,
+      ...headers,
     },
   });
-  call.end();
-  const socket = await new Promise<Duplex>((resolve) => {
-    call.on('upgrade', (_response, upgraded) => resolve(upgraded));
-  });
-  const text = JSON.stringify({ create_request: { key: base64('a') } });
-  socket.write(clientFrame(1, text));
+  const socket: Duplex = (await once(call.end(), 'upgrade'))[1];
+  socket.write(clientFrame(1, JSON.stringify({ create_request: { key: base64('a') } })));
   const [frame] = await once(socket, 'data');
   socket.destroy();
-  t.match(String(frame), '"created":true');
-  t.notMatch(String(frame), 'canceled');
+  const { result } = JSON.parse(String(frame).slice(String(frame).indexOf('{"result"')));
+  return result.cancel_reason ?? (result.created && 'created');
+}
+
+t.test("a WebSocket's token is its subprotocol, or the cookie of a trusted page", async (t) => {
+  const { endpoint, ann } = await startGuarded(t, [], 1, ['--cors=http://listed.test,*']);
+  const watch = (headers: object): Promise<string> => watchOverWebSocket(endpoint, headers);
+  const protocol = { 'sec-websocket-protocol': `Bearer, ${ann}` };
+  const cookie = `other=1; token=${ann}`;
+  const from = (origin: string): object => ({ cookie, origin, 'user-agent': 'Mozilla/5.0' });
+  t.equal(await watch(protocol), 'created');
+  t.equal(await watch({ cookie }), 'created');
+  t.equal(await watch({ cookie: `token="${ann}"` }), 'created');
+  t.equal(await watch({ ...protocol, cookie: 'token=foreign' }), 'created');
+  t.equal(await watch(from(`http://${endpoint}`)), 'created');
+  t.equal(await watch(from('http://listed.test')), 'created');
+  t.match(await watch(from('http://any.test')), NOBODY.error);
+  const init = { method: 'POST', body: JSON.stringify({ key: base64('a') }), headers: { cookie } };
+  t.equal((await fetch(`http://${endpoint}/v3/kv/range`, init)).status, 400, 'not for a POST');
 });
 
 t.test('a role added through one member is immediately visible on the others', async (t) => {
