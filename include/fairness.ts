@@ -14,6 +14,9 @@ export const REQUEST_WORK = 2_048;
 /** The work of visiting one key to return, filter, sort or delete it. */
 export const KEY_WORK = 64;
 
+/** The work of a transaction's compare or operation, which is also the memory that it takes. */
+export const PART_WORK = 512;
+
 /** The work of counting one key. */
 export const COUNT_WORK = 2;
 

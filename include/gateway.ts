@@ -124,7 +124,7 @@ export const PAGED_RESPONSE_BYTES = 128 * 1024;
 
 /**
  * Bytes of unread responses across a gateway's clients, excluding the largest backlog, at which
- * large reads and events wait. Scales with memory (two shares).
+ * large reads and events wait. Scales with memory.
  */
 export const UNREAD_BYTES_MAX = 256 * 1024 * 1024;
 

@@ -1,23 +1,62 @@
 /**
  * The limits that depend on how much memory a server has (src/base/memory.ts computes them).
  *
- * They are local to one member. Nothing that is replicated may depend on them.
+ * The limits are one sum, which never exceeds the memory:
+ *
+ *     MEMORY_RUNTIME_BYTES     the runtime, one gateway thread, unflushed writes and caches
+ *   + further gateway threads  one share of the memory above MEMORY_THREADS_BYTES
+ *   + the largest response     one share of the memory above MEMORY_BASE_BYTES
+ *   + all watches              the same
+ *   + buffers                  the rest, divided by BUFFER_WEIGHTS
+ *
+ * A new limit on memory takes its part from this sum. The limits are local to one member. Nothing
+ * that is replicated may depend on them.
  */
 
 const MIB = 1024 * 1024;
 
-/** Bytes that a busy server needs for its runtime, Raft log, unflushed writes and caches. */
+/** The least memory that the limits fit into. A server with less has the same limits. */
+export const MEMORY_BYTES_MIN: number = 384 * MIB;
+
+/** Bytes that a busy server needs for its runtime, one gateway thread, unflushed writes and caches. */
+export const MEMORY_RUNTIME_BYTES: number = 192 * MIB;
+
+/** The memory above which the response limit and the limit on all watches each get a share. */
 export const MEMORY_BASE_BYTES: number = 256 * MIB;
 
+/** The memory above which further gateway threads get a share. */
+export const MEMORY_THREADS_BYTES: number = 512 * MIB;
+
 /**
- * A limit that scales with memory gets one share: the memory above MEMORY_BASE_BYTES divided by
- * this, up to the limit's own value. With 1 GiB, a share is 96 MiB. A response is held about four
- * times on its way through the node and a gateway.
+ * A share is the memory above MEMORY_BASE_BYTES or MEMORY_THREADS_BYTES, divided by this. With
+ * 1 GiB, the response limit is 96 MiB, and there is room for a second gateway thread.
  */
 export const MEMORY_SHARE_DIVISOR = 8;
 
-/** The smallest share, however little memory there is. The largest request fits. */
-export const MEMORY_SHARE_BYTES_MIN: number = 16 * MIB;
+/** Bytes that each further gateway thread needs for its heap and its requests in flight. */
+export const GATEWAY_THREAD_BYTES: number = 64 * MIB;
+
+/** The smallest response limit, however little memory there is. The largest request fits. */
+export const MEMORY_SHARE_BYTES_MIN: number =
+  (MEMORY_BYTES_MIN - MEMORY_BASE_BYTES) / MEMORY_SHARE_DIVISOR;
+
+/** How the buffers divide their memory. MemoryBudget describes each. */
+export const BUFFER_WEIGHTS = {
+  unread: 5,
+  clientsQueued: 3,
+  queued: 3,
+  unfinished: 2,
+  gathered: 2,
+  logKept: 2,
+  pooled: 2,
+  backupQueued: 1,
+} as const;
+
+/**
+ * Maximum bytes of requests that wait for their turn, across all gateway threads. Beyond it, the
+ * connection with the most has its newest call fail with `too many requests`. Scales with memory.
+ */
+export const REQUESTS_QUEUED_BYTES_MAX: number = 256 * MIB;
 
 /**
  * Bytes budgeted per pair of a range, since even a small pair is several objects on the heap. A
@@ -43,12 +82,17 @@ export const MEMORY_LOW_BATCH_BYTES: number = MIB;
 /** Milliseconds for which a snapshot or defragmentation waits for others while memory is low. */
 export const LARGE_TASK_WAIT_MS_MAX = 30_000;
 
-/** The limits of one server. Those in bytes are capped by the constant that is named. */
+/**
+ * The limits of one server. Those in bytes are capped by the constant that is named. Gateway
+ * threads divide those of the client port among them.
+ */
 export type MemoryBudget = {
   /** The memory that the limits were computed from. */
   readonly memoryBytes: number;
   /** The memory that the server tries to stay below: that, or a lower `memory.high`. */
   readonly pacedBytes: number;
+  /** The gateway threads for which the sum has room. */
+  readonly gatewayThreadsMax: number;
   /** Keys and values of one response, plus 64 bytes per pair (RANGE_BYTES_MAX). */
   readonly responseBytesMax: number;
   /** Pairs of one range or deletion in a response. */
@@ -61,6 +105,8 @@ export type MemoryBudget = {
   readonly unreadBytesMax: number;
   /** Free buffers that the node keeps for the next list. Its gateways together keep as much. */
   readonly pooledBytesMax: number;
+  /** Requests that wait for their turn on the client port (REQUESTS_QUEUED_BYTES_MAX). */
+  readonly queuedBytesMax: number;
   /** Partly received requests on the client port (UNFINISHED_BYTES_MAX). */
   readonly unfinishedBytesMax: number;
   /** All watches (WATCHES_BYTES_MAX). */

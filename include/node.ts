@@ -441,7 +441,7 @@ export const LOG_KEPT_ENTRIES_MAX = 500_000;
 
 /**
  * Bytes of the WAL kept for lagging followers. A write that shares no sync takes at least 4 KiB.
- * Scales with memory (three shares).
+ * Scales with memory.
  */
 export const WAL_KEPT_BYTES_MAX = 256 * 1024 * 1024;
 

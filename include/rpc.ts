@@ -118,7 +118,7 @@ export const CLIENT_QUEUED_BYTES_MAX = REPLY_FRAME_LENGTH_MAX + CLIENT_QUEUED_BY
 /**
  * Bytes of unread replies across a node's clients at which large reads and events wait. At twice as
  * many, without the largest backlog, the client that has gone longest without reading is
- * disconnected. Scales with memory (two shares).
+ * disconnected. Scales with memory.
  */
 export const CLIENTS_QUEUED_BYTES_MAX = 512 * 1024 * 1024;
 

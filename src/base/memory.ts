@@ -6,16 +6,23 @@ import { UNFINISHED_BYTES_MAX, UNREAD_BYTES_MAX } from '../../include/gateway.ts
 import { WATCHES_BYTES_MAX } from '../../include/kvstore.ts';
 import type { Limits } from '../../include/limits.ts';
 import {
+  BUFFER_WEIGHTS,
+  GATEWAY_THREAD_BYTES,
   MEMORY_BASE_BYTES,
+  MEMORY_BYTES_MIN,
   MEMORY_PAIR_BYTES,
-  MEMORY_SHARE_BYTES_MIN,
+  MEMORY_RUNTIME_BYTES,
   MEMORY_SHARE_DIVISOR,
+  MEMORY_THREADS_BYTES,
   type MemoryBudget,
   READS_BUFFERED_BYTES_MAX,
+  REQUESTS_QUEUED_BYTES_MAX,
 } from '../../include/memory.ts';
 import { LOG_KEPT_BYTES_MAX, RANGE_BYTES_MAX, WAL_KEPT_BYTES_MAX } from '../../include/node.ts';
 import { CLIENTS_QUEUED_BYTES_MAX } from '../../include/rpc.ts';
 import { cgroupLimitBytes } from './cgroup-limit.ts';
+
+const WEIGHTS_TOTAL = Object.values(BUFFER_WEIGHTS).reduce((sum, weight) => sum + weight, 0);
 
 /**
  * Returns the limits for `memoryBytes`, or for the detected memory if that is not set.
@@ -27,23 +34,28 @@ export function memoryBudget(
 ): MemoryBudget {
   const memoryBytes = limits?.memoryBytes || detectMemoryBytes();
   const pacedBytes = Math.min(memoryBytes, highBytes);
-  const hardShare = shareOf(memoryBytes);
-  const upTo = (bytesMax: number, shareCount: number = 1): number =>
-    Math.min(bytesMax, shareCount * shareOf(pacedBytes));
+  const hard = divide(memoryBytes);
+  const { threads, response, buffers } = divide(pacedBytes);
+  const partOf = (name: keyof typeof BUFFER_WEIGHTS, bytesMax: number): number =>
+    Math.min(bytesMax, BUFFER_WEIGHTS[name] * Math.floor(buffers / WEIGHTS_TOTAL));
   return {
     memoryBytes,
     pacedBytes,
-    responseBytesMax: Math.min(RANGE_BYTES_MAX, hardShare),
-    responsePairsMax: Math.floor(hardShare / MEMORY_PAIR_BYTES),
-    gatheredBytesMax: upTo(READS_BUFFERED_BYTES_MAX),
-    clientsQueuedBytesMax: upTo(CLIENTS_QUEUED_BYTES_MAX, 2),
-    unreadBytesMax: upTo(UNREAD_BYTES_MAX, 2),
-    pooledBytesMax: upTo(UNREAD_BYTES_MAX, 2) / 4,
-    unfinishedBytesMax: upTo(UNFINISHED_BYTES_MAX),
-    watchesBytesMax: Math.min(WATCHES_BYTES_MAX, hardShare),
-    logKeptBytesMax: upTo(LOG_KEPT_BYTES_MAX),
-    backupQueuedBytesMax: upTo(BACKUP_QUEUED_BYTES_MAX),
-    walKeptBytesMax: upTo(WAL_KEPT_BYTES_MAX, 3),
+    gatewayThreadsMax: 1 + Math.floor(threads / GATEWAY_THREAD_BYTES),
+    responseBytesMax: Math.min(RANGE_BYTES_MAX, hard.response),
+    responsePairsMax: Math.floor(hard.response / MEMORY_PAIR_BYTES),
+    watchesBytesMax: Math.min(WATCHES_BYTES_MAX, hard.watches),
+    unreadBytesMax: partOf('unread', Math.min(UNREAD_BYTES_MAX, 2 * response)),
+    clientsQueuedBytesMax: partOf('clientsQueued', CLIENTS_QUEUED_BYTES_MAX),
+    queuedBytesMax: partOf('queued', REQUESTS_QUEUED_BYTES_MAX),
+    unfinishedBytesMax: partOf('unfinished', UNFINISHED_BYTES_MAX),
+    gatheredBytesMax: partOf('gathered', READS_BUFFERED_BYTES_MAX),
+    logKeptBytesMax: partOf('logKept', LOG_KEPT_BYTES_MAX),
+    // Half is the node's, and half its gateways'.
+    pooledBytesMax: partOf('pooled', UNREAD_BYTES_MAX / 2) / 2,
+    backupQueuedBytesMax: partOf('backupQueued', BACKUP_QUEUED_BYTES_MAX),
+    // On disk, and so outside the sum.
+    walKeptBytesMax: Math.min(WAL_KEPT_BYTES_MAX, 3 * response),
   };
 }
 
@@ -52,9 +64,18 @@ export function hardMemoryBudget(limits: Pick<Limits, 'memoryBytes'> | undefined
   return memoryBudget(limits, Number.POSITIVE_INFINITY);
 }
 
-function shareOf(memoryBytes: number): number {
-  const share = Math.floor((memoryBytes - MEMORY_BASE_BYTES) / MEMORY_SHARE_DIVISOR);
-  return Math.max(MEMORY_SHARE_BYTES_MIN, share);
+/** Divides the memory into the terms of the sum, in bytes. */
+function divide(
+  memoryBytes: number,
+): Record<'threads' | 'response' | 'watches' | 'buffers', number> {
+  const totalBytes = Math.max(memoryBytes, MEMORY_BYTES_MIN);
+  const shareAbove = (bytes: number): number =>
+    Math.floor(Math.max(0, totalBytes - bytes) / MEMORY_SHARE_DIVISOR);
+  const threads = shareAbove(MEMORY_THREADS_BYTES);
+  const response = shareAbove(MEMORY_BASE_BYTES);
+  const watches = shareAbove(MEMORY_BASE_BYTES);
+  const buffers = totalBytes - MEMORY_RUNTIME_BYTES - threads - response - watches;
+  return { threads, response, watches, buffers };
 }
 
 /** Read once, because the files cannot be opened while the process is out of descriptors. */

@@ -10,7 +10,6 @@
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { AccessRules, EtcdRelease } from '../../include/gateway.ts';
-import { ENVELOPE_BYTES } from '../../include/limits.ts';
 import type { Log } from '../../include/log.ts';
 import { ErrorCode, KvorumError } from '../../include/rpc.ts';
 import { ClientCertificates, TLS_HANDSHAKES_MAX, type TlsNodeSettings } from '../../include/tls.ts';
@@ -78,7 +77,9 @@ export type DispatcherOptions = {
   readonly servesNative?: boolean;
   /** Holds gRPC connections until the member has caught up. A metrics port has none. */
   readonly gate?: StartGate;
-  /** Number of threads that split the budget for partial requests. */
+  /** The memory for partly received requests. */
+  readonly budget: Budget;
+  /** Number of threads that divide the limit on TLS handshakes. */
   readonly threadCount: number;
 };
 
@@ -107,14 +108,8 @@ export class ConnectionDispatcher {
   /** @throws KvorumError BadCredentials */
   constructor(options: DispatcherOptions) {
     this.#options = options;
-    const { limits, memory } = options.node;
-    const { threadCount } = options;
-    const messageBytesMax = limits.requestBytesMax + ENVELOPE_BYTES;
-    this.#budget = {
-      heldBytes: 0,
-      heldBytesMax: Math.max(memory.unfinishedBytesMax / threadCount, messageBytesMax),
-      messageBytesMax,
-    };
+    const { limits } = options.node;
+    this.#budget = options.budget;
     this.#inflation = new Inflation(this.#budget, options.clock);
     this.#keepAlive = new KeepAlive(options.clock, limits);
     this.#rejections = new RejectionLog(options.clock, options.log);

@@ -11,6 +11,7 @@ import {
   type EtcdRelease,
   etcdRelease,
 } from '../../include/gateway.ts';
+import { ENVELOPE_BYTES } from '../../include/limits.ts';
 import type { Log } from '../../include/log.ts';
 import { hardMemoryBudget } from '../base/memory.ts';
 import { Passwords } from '../base/passwords/passwords.ts';
@@ -18,6 +19,7 @@ import { logAcceptErrors } from '../rpc/connections/network-error.ts';
 import type { ConnectionsMax } from '../rpc/connections/quota.ts';
 import { REJECTIONS_LOG_MS } from '../rpc/connections/rejection-log.ts';
 import { unixPath } from '../rpc/connections/unix-path.ts';
+import type { Budget } from './calls/budget.ts';
 import { CallMeters } from './calls/call-meters.ts';
 import { LeaderMonitor } from './calls/leader-monitor.ts';
 import { type Admission, Methods } from './calls/methods.ts';
@@ -35,6 +37,7 @@ import type { Tracer } from './tracing/tracer.ts';
 import type { FaultSwitch } from './ui/faults-page.ts';
 import { MemberChannels } from './ui/member-channels.ts';
 import { createUiPages } from './ui/ui-pages.ts';
+import { FORM_BYTES_MAX } from './v2/form.ts';
 import { V2Api } from './v2/v2.ts';
 import { addAuth, type HashPassword } from './v3/auth.ts';
 import { addCluster } from './v3/cluster.ts';
@@ -101,7 +104,8 @@ export async function startGateway(options: GatewayOptions): Promise<Gateway> {
   const streams: WatchStreams = new Set();
   const { release = etcdRelease(ETCD_VERSION)! } = options;
   addServices(methods, node, gate, release, hash, streams, options);
-  const v2 = options.hasV2 === true ? new V2Api(node, hash, siblings).serve : undefined;
+  const budget = createBudget(node, place, options);
+  const v2 = options.hasV2 === true ? new V2Api(node, hash, siblings, budget).serve : undefined;
   const healthCounts = new HealthCounts(options.clock);
   const drain = siblings.share('drain', (): void => dispatcher.drain());
   const counted = { meters, traffic, healthCounts, siblings, streams };
@@ -111,7 +115,17 @@ export async function startGateway(options: GatewayOptions): Promise<Gateway> {
     ? createUiPages({ ...sources, channels: new MemberChannels(node, options) })
     : undefined;
   const pages = new Map([...operatorPages, ...(ui?.pages ?? [])]);
-  const common = { clock, log, tls, node, release, traffic, outboxes, threadCount: place.count };
+  const common = {
+    clock,
+    log,
+    tls,
+    node,
+    release,
+    traffic,
+    outboxes,
+    budget,
+    threadCount: place.count,
+  };
   const dispatcher = new ConnectionDispatcher({
     ...common,
     methods,
@@ -171,6 +185,14 @@ function admissionOf(gate: StartGate, monitor: LeaderMonitor, node: NodeClient):
     },
     follow: (call) => monitor.follow(call),
   };
+}
+
+/** Returns a thread's part of the memory for partly received requests. The largest one fits. */
+function createBudget(node: NodeClient, place: ThreadSlot, { hasV2 }: GatewayOptions): Budget {
+  const messageBytesMax = node.limits.requestBytesMax + ENVELOPE_BYTES;
+  const shareBytes = node.memory.unfinishedBytesMax / place.count;
+  const heldBytesMax = Math.max(shareBytes, messageBytesMax, hasV2 === true ? FORM_BYTES_MAX : 0);
+  return { heldBytes: 0, heldBytesMax, messageBytesMax };
 }
 
 function createOutboxes(

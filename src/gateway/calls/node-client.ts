@@ -6,6 +6,8 @@
  * in the gateway's session, so a write with an unknown outcome is retried until it times out.
  */
 
+import { PART_WORK } from '../../../include/fairness.ts';
+import { TXN_PARTS_MAX } from '../../../include/kvstore.ts';
 import type { MemoryBudget } from '../../../include/memory.ts';
 import type { NodeId, NodeStatus } from '../../../include/node.ts';
 import {
@@ -89,11 +91,13 @@ export class NodeClient extends MemberClient {
     this.advertised = options.advertised;
     this.checksReconfiguration = options.checksReconfiguration ?? true;
     this.memory = memoryBudget(this.limits);
-    this.pages = new PagePool(this.memory.pooledBytesMax / (options.place?.count ?? 1));
+    const threadCount = options.place?.count ?? 1;
+    this.pages = new PagePool(this.memory.pooledBytesMax / threadCount);
+    const largestWork = this.limits.requestBytesMax + TXN_PARTS_MAX * PART_WORK;
     this.scheduler = new Scheduler({
       clock: this.clock,
       protectedKeys: new ProtectedKeys(this.limits.protectedPrefixes),
-      queuedWorkMax: this.memory.unreadBytesMax,
+      queuedWorkMax: Math.max(this.memory.queuedBytesMax / threadCount, largestWork),
       send: this.#sendNow,
     });
     this.peerScheme = usesPeerTls(tls) ? 'https' : 'http';

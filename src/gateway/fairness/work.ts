@@ -1,6 +1,6 @@
 /** Sorts requests into kinds, and measures their work (include/fairness.ts). */
 
-import { COUNT_WORK, KEY_WORK, Kind, REQUEST_WORK } from '../../../include/fairness.ts';
+import { COUNT_WORK, KEY_WORK, Kind, PART_WORK, REQUEST_WORK } from '../../../include/fairness.ts';
 import {
   type KeyValue,
   OpKind,
@@ -57,7 +57,7 @@ export function pairWork({ key, value }: KeyValue): number {
 function txnWork({ compares, success, failure }: TxnRequest): number {
   let work = 0;
   for (const { key, rangeEnd, value } of compares) {
-    work += KEY_WORK + key.length + rangeEnd.length + value.length;
+    work += PART_WORK + key.length + rangeEnd.length + value.length;
   }
   for (const op of success) work += opWork(op);
   for (const op of failure) work += opWork(op);
@@ -65,9 +65,9 @@ function txnWork({ compares, success, failure }: TxnRequest): number {
 }
 
 function opWork(op: TxnOp): number {
-  if (op.kind === OpKind.Txn) return txnWork(op.request);
+  if (op.kind === OpKind.Txn) return PART_WORK + txnWork(op.request);
   const rest = op.kind === OpKind.Put ? op.request.value : op.request.rangeEnd;
-  return KEY_WORK + op.request.key.length + rest.length;
+  return PART_WORK + op.request.key.length + rest.length;
 }
 
 function resultsWork({ results }: TxnResult): number {

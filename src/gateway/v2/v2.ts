@@ -17,7 +17,6 @@ import type { AuthCall } from './auth-permissions.ts';
 import { authenticate } from './basic-auth.ts';
 import { readBody } from './body.ts';
 import { createDiscoveryToken, keyOfToken } from './discovery.ts';
-import { FORM_BYTES_MAX } from './form.ts';
 import { Keys } from './keys.ts';
 import * as members from './members.ts';
 import { allowsMethod, MessageError, respondError, respondJson } from './messages.ts';
@@ -59,11 +58,10 @@ export class V2Api {
   readonly #clusterHeader: { readonly 'x-etcd-cluster-id': string };
   readonly #startedMs: number;
 
-  constructor(node: NodeClient, hash: HashPassword, siblings: Siblings) {
+  constructor(node: NodeClient, hash: HashPassword, siblings: Siblings, budget: Budget) {
     this.#node = node;
     this.#hash = hash;
-    const shareBytes = node.memory.unfinishedBytesMax / siblings.threadCount;
-    this.#budget = { heldBytes: 0, heldBytesMax: Math.max(shareBytes, FORM_BYTES_MAX) };
+    this.#budget = budget;
     this.#keys = new Keys(node, this.#budget, this.#counts);
     this.#collectCounts = siblings.share('v2', () => this.#counts.snapshot());
     this.#clusterHeader = { 'x-etcd-cluster-id': node.clusterId.toString(16) };

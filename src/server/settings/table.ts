@@ -389,7 +389,7 @@ const CLIENT_PORT_SETTINGS = inGroup(SettingGroup.ClientPort, {
   },
   'gateway-threads': {
     type: integer(1, GATEWAY_THREADS_MAX),
-    whenUnset: '1 to 3, by core count',
+    whenUnset: '1 to 3, by cores and memory',
     description: 'Number of threads that serve the client port',
   },
   cors: {

@@ -12,6 +12,7 @@ import { randomBytes } from 'node:crypto';
 import { createServer } from 'node:net';
 import { availableParallelism } from 'node:os';
 import type { Log } from '../../../include/log.ts';
+import { memoryBudget } from '../../base/memory.ts';
 import { type ListenAddress, listen } from '../../gateway/connections/listen.ts';
 import { createThreadSlots } from '../../gateway/threads/shared-counters.ts';
 import { unixPath } from '../../rpc/connections/unix-path.ts';
@@ -23,7 +24,7 @@ import {
 } from './frontend-supervisor.ts';
 import type { GatewayWorkerData, StartWorker } from './messages.ts';
 
-/** Starts a gateway's threads: `data.threadCount`, or a number based on the core count. */
+/** Starts a gateway's threads: `data.threadCount`, or a number based on cores and memory. */
 export async function startGatewayThreads(
   startWorker: StartWorker,
   data: GatewayWorkerData,
@@ -31,7 +32,7 @@ export async function startGatewayThreads(
   connect: ConnectToNode,
 ): Promise<FrontendThread> {
   const sharable = data.listens.filter(isSharable);
-  const count = await countThreads(data.threadCount, sharable, log);
+  const count = await countThreads(data, sharable, log);
   if (count === 1) return new ThreadSupervisor(startWorker, data, log, connect);
   const shared = sharable.map((place) => ({ ...place, isShared: true }));
   const listens = [...shared, ...data.listens.filter((place) => !isSharable(place))];
@@ -52,13 +53,13 @@ export async function startGatewayThreads(
 }
 
 /**
- * Returns the default number of gateway threads for a core count. A node can serve about three
- * times as many reads as one thread can forward, and needs cores itself. See
- * docs/reference/performance.md.
+ * Returns the default number of gateway threads. A node can serve about three times as many reads
+ * as one thread can forward, and needs cores itself. See docs/reference/performance.md.
+ * @param threadsMax the threads for which there is memory
  */
-export function threadsFor(coreCount: number): number {
+export function threadsFor(coreCount: number, threadsMax: number): number {
   if (coreCount < 4) return 1;
-  return coreCount < 8 ? 2 : 3;
+  return Math.min(coreCount < 8 ? 2 : 3, threadsMax);
 }
 
 function isSharable({ host, port, isForMetrics }: ListenAddress): boolean {
@@ -66,11 +67,16 @@ function isSharable({ host, port, isForMetrics }: ListenAddress): boolean {
 }
 
 async function countThreads(
-  asked: number | undefined,
+  { threadCount: asked, limits }: GatewayWorkerData,
   places: readonly ListenAddress[],
   log: Log,
 ): Promise<number> {
-  const count = asked ?? threadsFor(availableParallelism());
+  const { gatewayThreadsMax, pacedBytes: memoryBytes } = memoryBudget(limits);
+  const count = asked ?? threadsFor(availableParallelism(), gatewayThreadsMax);
+  if (count > gatewayThreadsMax) {
+    const remedy = `set --gateway-threads to ${gatewayThreadsMax}, or add memory`;
+    log.warn('too many gateway threads for the memory', { asked, memoryBytes, remedy });
+  }
   const [place] = places;
   if (count === 1 || place === undefined) return 1;
   if (await canShare(place.host)) return count;
