@@ -62,6 +62,12 @@ export const DEFAULT_ACCESS: AccessRules = { origins: [], hosts: [], hasJson: tr
 export const MESSAGE_BYTES_MAX = 2_097_152;
 
 /**
+ * Maximum objects, arrays and commas in a JSON request, counted before it is parsed. The largest
+ * transaction fits with all its fields. TXN_PARTS_MAX also limits the list elements of any request.
+ */
+export const JSON_PARTS_MAX = 160_000;
+
+/**
  * Maximum bytes of partly received requests across all connections. A request that would exceed it
  * fails with ResourceExhausted. The same limit applies separately to the inflated gzip messages of
  * calls in progress. Scales with memory.

@@ -8,14 +8,36 @@
  * exceeds the buffer. Source: the protobuf encoding specification.
  */
 
-import { type Field, Kind, type Message, type MessageType } from './schema.ts';
+import { type Field, Kind, type Message, type MessageType, TooManyPartsError } from './schema.ts';
 import { checkDepth, HIGH_WORD, ProtobufError, WireReader, WireType } from './wire.ts';
 
 const NEGATIVE_HIGH_MIN = 0x8000_0000;
 
-/** Decodes a message. @throws ProtobufError */
-export function decode<T>(type: MessageType<T>, buffer: Buffer, start: number, end: number): T {
+/** The list elements of the message being decoded, and their limit. Decoding is synchronous. */
+const elements = { count: 0, countMax: 0 };
+
+/**
+ * Decodes a message.
+ * @param elementsMax limits the elements of all its lists together
+ * @throws ProtobufError, TooManyPartsError
+ */
+export function decode<T>(
+  type: MessageType<T>,
+  buffer: Buffer,
+  start: number,
+  end: number,
+  elementsMax: number = end - start,
+): T {
+  elements.count = 0;
+  elements.countMax = elementsMax;
   return readMessage(new WireReader(buffer, start), type, end, 1) as T;
+}
+
+/** Adds a list element. Two bytes of input can become an object of hundreds. */
+function append(list: unknown, value: unknown): void {
+  elements.count += 1;
+  if (elements.count > elements.countMax) throw new TooManyPartsError(elements.countMax);
+  (list as unknown[]).push(value);
 }
 
 function readMessage(
@@ -55,16 +77,16 @@ function readField(
     const valueEnd = reader.readSizedEnd(end);
     const value = readSized(reader, field, valueEnd, depth);
     reader.position = valueEnd;
-    if (isRepeated) (message[name] as unknown[]).push(value);
+    if (isRepeated) append(message[name], value);
     else setField(type, message, field, value);
   } else if (wireType === WireType.Varint) {
     const value = readScalar(reader, kind, end);
-    if (isRepeated) (message[name] as unknown[]).push(value);
+    if (isRepeated) append(message[name], value);
     else setField(type, message, field, value);
   } else if (wireType === WireType.Sized && isRepeated) {
     const valueEnd = reader.readSizedEnd(end);
-    const values = message[name] as unknown[];
-    while (reader.position < valueEnd) values.push(readScalar(reader, kind, valueEnd));
+    const values = message[name];
+    while (reader.position < valueEnd) append(values, readScalar(reader, kind, valueEnd));
   } else throw wrongWireType(wireType, name);
 }
 

@@ -6,7 +6,14 @@
  */
 
 import { messageOf } from '../../base/errors.ts';
-import { type EnumType, type Field, Kind, type Message, type MessageType } from './schema.ts';
+import {
+  type EnumType,
+  type Field,
+  Kind,
+  type Message,
+  type MessageType,
+  TooManyPartsError,
+} from './schema.ts';
 import { MESSAGE_DEPTH_MAX } from './wire.ts';
 
 /** The least and the greatest value of each integer type. */
@@ -19,6 +26,9 @@ const UINT64: Bounds = [0n, 2n ** 64n - 1n];
 /** Matches an integer long enough to lose precision as a JavaScript number. */
 const LONG_NUMBER = /\d{16}/;
 
+/** Matches an integer that may fit into 64 bits. A much longer one takes seconds to convert. */
+const INTEGER = /^-?\d{1,20}$/;
+
 /** Avoids a repeated group, which would overflow the stack on a few MiB of input. */
 const BASE64 = /^[A-Za-z0-9+/_-]*(={0,2})$/;
 
@@ -27,6 +37,12 @@ const PIECE_LENGTH = 64 * 1024;
 
 /** JSON being written: the finished pieces, followed by `text`. */
 type Output = { text: string; readonly pieces: Buffer[]; readonly pieceLengthMax: number };
+
+/** The list elements read so far, and their limit. */
+type Elements = { count: number; readonly countMax: number };
+
+/** The characters of an unknown enum value that an error repeats. */
+const SHOWN_LENGTH_MAX = 100;
 
 /** An error for JSON that is malformed or does not match the message type. */
 export class JsonError extends Error {
@@ -50,10 +66,18 @@ export function toJsonPieces<T>(type: MessageType<T>, message: T): string | read
   return out.pieces.length === 0 ? out.text : [...out.pieces, Buffer.from(out.text)];
 }
 
-/** Reads a message from JSON; empty text is an empty message. @throws JsonError */
-export function fromJson<T>(type: MessageType<T>, text: string): T {
+/**
+ * Reads a message from JSON; empty text is an empty message.
+ * @param elementsMax limits the elements of all its lists together
+ * @throws JsonError, TooManyPartsError
+ */
+export function fromJson<T>(
+  type: MessageType<T>,
+  text: string,
+  elementsMax: number = text.length,
+): T {
   if (text.trim() === '') return type.create();
-  return readMessage(type, parse(text), 1) as T;
+  return readMessage(type, parse(text), 1, { count: 0, countMax: elementsMax }) as T;
 }
 
 // ---- encoding ----
@@ -127,14 +151,19 @@ function parse(text: string): unknown {
     return JSON.parse(text, (_name, value: unknown, context?: { source?: string }) => {
       const source = context?.source;
       const isInexact = typeof value === 'number' && !Number.isSafeInteger(value);
-      return isInexact && source !== undefined && /^-?\d+$/.test(source) ? BigInt(source) : value;
+      return isInexact && source !== undefined && INTEGER.test(source) ? BigInt(source) : value;
     });
   } catch (error) {
     throw new JsonError(messageOf(error));
   }
 }
 
-function readMessage(type: MessageType, value: unknown, depth: number): Message {
+function readMessage(
+  type: MessageType,
+  value: unknown,
+  depth: number,
+  elements: Elements,
+): Message {
   if (depth > MESSAGE_DEPTH_MAX)
     throw new JsonError(`messages are nested more than ${MESSAGE_DEPTH_MAX} levels deep`);
   const message = type.create() as Message;
@@ -148,18 +177,28 @@ function readMessage(type: MessageType, value: unknown, depth: number): Message 
   for (const field of type.fields) {
     const found = given[field.name] ?? given[camelCase(field.name)];
     if (found === undefined || found === null) continue;
-    if (!field.isRepeated) message[field.name] = readValue(type, field, found, depth);
+    if (!field.isRepeated) message[field.name] = readValue(type, field, found, depth, elements);
     else if (Array.isArray(found)) {
-      message[field.name] = found.map((each: unknown) => readValue(type, field, each, depth));
+      elements.count += found.length;
+      if (elements.count > elements.countMax) throw new TooManyPartsError(elements.countMax);
+      message[field.name] = found.map((each: unknown) =>
+        readValue(type, field, each, depth, elements),
+      );
     } else throw wrongType(type, field, found);
   }
   return message;
 }
 
-function readValue(type: MessageType, field: Field, value: unknown, depth: number): unknown {
+function readValue(
+  type: MessageType,
+  field: Field,
+  value: unknown,
+  depth: number,
+  elements: Elements,
+): unknown {
   switch (field.kind) {
     case Kind.Message:
-      return readMessage(field.message!, value, depth + 1);
+      return readMessage(field.message!, value, depth + 1, elements);
     case Kind.Bytes:
       return readBytes(type, field, value);
     case Kind.String:
@@ -202,14 +241,18 @@ function readEnum(field: Field, { name, values }: EnumType, value: unknown): num
   if (typeof value === 'number' && Number.isInteger(value)) return value | 0;
   const found = typeof value === 'string' ? values.indexOf(value) : -1;
   if (found >= 0) return found;
-  throw new JsonError(`unknown value ${JSON.stringify(value)} for enum ${name} in ${field.name}`);
+  // JSON.stringify would throw on a bigint, and on deep nesting.
+  const plain =
+    typeof value === 'object' ? kindOf(value) : String(value).slice(0, SHOWN_LENGTH_MAX);
+  const shown = typeof value === 'string' ? JSON.stringify(plain) : plain;
+  throw new JsonError(`unknown value ${shown} for enum ${name} in ${field.name}`);
 }
 
 function readInteger(type: MessageType, field: Field, value: unknown, [min, max]: Bounds): bigint {
   const isInteger =
     typeof value === 'bigint' ||
     (typeof value === 'number' && Number.isSafeInteger(value)) ||
-    (typeof value === 'string' && /^-?\d{1,20}$/.test(value));
+    (typeof value === 'string' && INTEGER.test(value));
   if (!isInteger) throw wrongType(type, field, value);
   const integer = BigInt(value as bigint | number | string);
   if (integer >= min && integer <= max) return integer;

@@ -100,6 +100,15 @@ export type Method<Request = unknown, Response = unknown> = {
   readonly httpPaths: readonly string[];
 };
 
+/** A message has more list elements, or JSON more parts, than its decoder was allowed. */
+export class TooManyPartsError extends Error {
+  override readonly name = 'TooManyPartsError';
+
+  constructor(countMax: number, what: string = 'list elements') {
+    super(`the request has more than ${countMax} ${what}`);
+  }
+}
+
 /** Creates a field descriptor. */
 export function field(number: number, name: string, kind: Kind, traits: FieldTraits = {}): Field {
   const { isRepeated = false, message, values, oneof } = traits;

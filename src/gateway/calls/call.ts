@@ -4,7 +4,9 @@
  */
 
 import { GrpcCode, type RpcStatus, statusOf } from '../../../include/gateway.ts';
-import { type ForwardedPrincipal, KvorumError } from '../../../include/rpc.ts';
+import { ErrorCode, type ForwardedPrincipal, KvorumError } from '../../../include/rpc.ts';
+import type { Method, TooManyPartsError } from '../../etcd/protobuf/schema.ts';
+import { TxnRequest } from '../../etcd/schema/kv.ts';
 import type { Outbox } from './outbox.ts';
 import type { PendingRequests } from './pending-requests.ts';
 
@@ -74,6 +76,13 @@ export function statusOfError(error: unknown): RpcStatus {
   if (error instanceof RpcError) return error.status;
   if (error instanceof KvorumError) return statusOf(error.code, error.message);
   throw error;
+}
+
+/** Returns the status for a request that its decoder gave up on. etcd has one for transactions. */
+export function statusOfParts({ request }: Method, error: TooManyPartsError): RpcStatus {
+  if (request !== TxnRequest)
+    return { code: GrpcCode.InvalidArgument, message: `kvorum: ${error.message}` };
+  return statusOfError(new KvorumError(ErrorCode.TooManyOperations));
 }
 
 /** Resolves when the queued responses have been sent, or the call has ended. */

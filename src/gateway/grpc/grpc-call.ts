@@ -6,14 +6,16 @@
  */
 
 import { GrpcCode, type RpcStatus } from '../../../include/gateway.ts';
+import { TXN_PARTS_MAX } from '../../../include/kvstore.ts';
 import type { ForwardedPrincipal } from '../../../include/rpc.ts';
 import type { Clock, Timer } from '../../base/clock.ts';
 import { decode } from '../../etcd/protobuf/decode.ts';
 import { encode } from '../../etcd/protobuf/encode.ts';
+import { TooManyPartsError } from '../../etcd/protobuf/schema.ts';
 import { ProtobufError } from '../../etcd/protobuf/wire.ts';
 import { BacklogGuard, UNREAD } from '../calls/backlog-guard.ts';
 import type { Budget } from '../calls/budget.ts';
-import { type Call, OK, type Receiver, RpcError } from '../calls/call.ts';
+import { type Call, OK, type Receiver, RpcError, statusOfParts } from '../calls/call.ts';
 import type { CallSpan } from '../calls/call-span.ts';
 import { CLIENT_VERSION_HEADER } from '../calls/client-versions.ts';
 import type { MethodEntry } from '../calls/methods.ts';
@@ -225,8 +227,10 @@ export class GrpcCall implements Call, StreamListener {
     this.#entry.meter.receivedCount += 1;
     let request: unknown;
     try {
-      request = decode(this.#entry.method.request, buffer, start, end);
+      request = decode(this.#entry.method.request, buffer, start, end, TXN_PARTS_MAX);
     } catch (error) {
+      if (error instanceof TooManyPartsError)
+        return this.#fail(statusOfParts(this.#entry.method, error));
       if (!(error instanceof ProtobufError)) throw error;
       const message = `grpc: error unmarshalling request: ${error.message}`;
       this.#fail({ code: GrpcCode.Internal, message });

@@ -9,6 +9,7 @@
 
 import { gunzipSync } from 'node:zlib';
 import { GrpcCode } from '../../../include/gateway.ts';
+import { Chunks } from '../../base/chunks.ts';
 import { type Budget, BudgetShare } from '../calls/budget.ts';
 import { RpcError } from '../calls/call.ts';
 
@@ -22,8 +23,10 @@ type OnMessage = (buffer: Buffer, start: number, end: number, isCompressed: bool
 export class MessageReader {
   readonly #share: BudgetShare;
   readonly #encoding: string;
-  #parts: Buffer[] = [];
-  #partBytes = 0;
+  /** The partial message. Most calls never have one. */
+  #parts: Chunks | undefined = undefined;
+  /** Its size when complete, or HEAD_BYTES while that is not known. */
+  #neededBytes = 0;
 
   /** @param encoding the `grpc-encoding` header, which names the compression algorithm */
   constructor(budget: Budget, encoding: string | undefined) {
@@ -33,7 +36,7 @@ export class MessageReader {
 
   /** Whether a partial message is buffered. */
   get isUnfinished(): boolean {
-    return this.#partBytes > 0;
+    return this.#parts !== undefined;
   }
 
   /**
@@ -43,41 +46,35 @@ export class MessageReader {
    */
   push(chunk: Buffer, onMessage: OnMessage): void {
     let buffer = chunk;
-    if (this.#partBytes > 0) {
-      if (this.#partBytes >= HEAD_BYTES && this.#partBytes + chunk.length < this.#neededBytes()) {
-        this.#keep(chunk);
-        return;
-      }
-      buffer = Buffer.concat([...this.#parts, chunk]);
+    if (this.#parts !== undefined) {
+      if (this.#parts.length + chunk.length < this.#neededBytes) return this.#keep(chunk);
+      buffer = this.#parts.take(chunk);
       this.clear();
     }
     let at = 0;
-    while (buffer.length - at >= HEAD_BYTES) {
-      const end = at + HEAD_BYTES + this.#lengthAt(buffer, at);
-      if (end > buffer.length) break;
+    while (at < buffer.length) {
+      const hasHead = buffer.length - at >= HEAD_BYTES;
+      const end = at + HEAD_BYTES + (hasHead ? this.#lengthAt(buffer, at) : 0);
+      if (end > buffer.length) {
+        this.#neededBytes = end - at;
+        return this.#keep(buffer.subarray(at));
+      }
       onMessage(buffer, at + HEAD_BYTES, end, buffer[at] !== 0);
       at = end;
     }
-    if (at < buffer.length) this.#keep(buffer.subarray(at));
   }
 
   /** Discards any partial message. */
   clear(): void {
-    this.#parts = [];
-    this.#partBytes = 0;
+    this.#parts = undefined;
     this.#share.hold(0);
-  }
-
-  #neededBytes(): number {
-    if (this.#parts[0]!.length < HEAD_BYTES) this.#parts = [Buffer.concat(this.#parts)];
-    return HEAD_BYTES + this.#lengthAt(this.#parts[0]!, 0);
   }
 
   /** Buffers a copy of the bytes, since a view would pin the whole chunk. */
   #keep(bytes: Buffer): void {
-    this.#partBytes += bytes.length;
+    this.#parts ??= new Chunks();
     this.#parts.push(Buffer.from(bytes));
-    this.#share.hold(this.#partBytes);
+    this.#share.hold(this.#parts.length);
   }
 
   /** Returns the validated length from a message prefix. @throws RpcError */

@@ -3,6 +3,7 @@
 const BAD_ESCAPE = /%(?![0-9a-fA-F]{2})/;
 
 const PERCENT = 0x25;
+const PLUS = 0x2b;
 const DIGIT_MAX = 0x39;
 
 /** Matches a percent escape or a non-ASCII byte. */
@@ -17,8 +18,8 @@ export function decodePath(path: string): string | undefined {
   return BAD_ESCAPE.test(path) ? undefined : unescapeBytes(path).toString();
 }
 
-/** Percent-decodes Latin-1 text into bytes. */
-export function unescapeBytes(text: string): Buffer {
+/** Percent-decodes Latin-1 text into bytes. @param plus the byte that `+` stands for */
+export function unescapeBytes(text: string, plus: number = PLUS): Buffer {
   const bytes = Buffer.allocUnsafe(text.length);
   let length = 0;
   for (let at = 0; at < text.length; at += 1) {
@@ -26,7 +27,7 @@ export function unescapeBytes(text: string): Buffer {
     if (byte === PERCENT) {
       byte = (digitOf(text.charCodeAt(at + 1)) << 4) | digitOf(text.charCodeAt(at + 2));
       at += 2;
-    }
+    } else if (byte === PLUS) byte = plus;
     bytes[length] = byte;
     length += 1;
   }

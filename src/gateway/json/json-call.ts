@@ -4,14 +4,22 @@
  * after the first request is ignored.
  */
 
-import { type EtcdRelease, GrpcCode, type RpcStatus } from '../../../include/gateway.ts';
+import {
+  type EtcdRelease,
+  GrpcCode,
+  JSON_PARTS_MAX,
+  type RpcStatus,
+} from '../../../include/gateway.ts';
+import { TXN_PARTS_MAX } from '../../../include/kvstore.ts';
 import type { ForwardedPrincipal } from '../../../include/rpc.ts';
 import type { Clock, Timer } from '../../base/clock.ts';
+import { hasMoreParts } from '../../base/json-parts.ts';
 import { encodeBorrowed } from '../../etcd/protobuf/encode.ts';
 import { fromJson, JsonError, toJson, toJsonPieces } from '../../etcd/protobuf/json.ts';
+import { TooManyPartsError } from '../../etcd/protobuf/schema.ts';
 import { BacklogGuard, UNREAD } from '../calls/backlog-guard.ts';
 import { type Budget, BudgetShare } from '../calls/budget.ts';
-import { type Call, type Receiver, RpcError } from '../calls/call.ts';
+import { type Call, type Receiver, RpcError, statusOfParts } from '../calls/call.ts';
 import type { CallSpan } from '../calls/call-span.ts';
 import { CLIENT_VERSION_HEADER } from '../calls/client-versions.ts';
 import type { MethodEntry } from '../calls/methods.ts';
@@ -162,9 +170,10 @@ export class JsonCall implements Call, ExchangeListener {
   onBody(chunk: Buffer): void {
     if (this.#isDone()) return;
     if (this.#receiver === undefined) this.#bodyBytes += chunk.length;
-    for (const text of this.#splitter.push(chunk)) {
-      if (!this.#isDone()) this.#dispatch(text);
-    }
+    this.#splitter.push(chunk, (text) => {
+      this.#dispatch(text);
+      return !this.#isDone();
+    });
     if (this.#isDone()) this.#share.hold(0);
     else this.#checkBuffered(0);
   }
@@ -226,8 +235,11 @@ export class JsonCall implements Call, ExchangeListener {
     const { method, handle } = this.#entry;
     let request: unknown;
     try {
-      request = fromJson(method.request, text);
+      if (hasMoreParts(text, JSON_PARTS_MAX))
+        throw new TooManyPartsError(JSON_PARTS_MAX, 'JSON values');
+      request = fromJson(method.request, text, TXN_PARTS_MAX);
     } catch (error) {
+      if (error instanceof TooManyPartsError) return this.#fail(statusOfParts(method, error));
       if (!(error instanceof JsonError)) throw error;
       this.#rejectMalformed(error.message);
       return;

@@ -6,6 +6,8 @@
  * The caller enforces the body size limit on the buffered partial value.
  */
 
+import { Chunks } from '../../base/chunks.ts';
+
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
 const OPEN = 0x7b;
@@ -14,55 +16,46 @@ const CLOSE = 0x7d;
 /** Splits the body of one HTTP request. */
 export class JsonSplitter {
   /** Chunks of the incomplete value. */
-  #parts: Buffer[] = [];
-  #bufferedBytes = 0;
+  readonly #parts: Chunks = new Chunks();
   #depth = 0;
   #isInString = false;
   #isEscaped = false;
 
   /** Size of the incomplete value. */
   get bufferedBytes(): number {
-    return this.#bufferedBytes;
+    return this.#parts.length;
   }
 
-  /** Consumes the next chunk and returns the text of each value that it completes. */
-  push(chunk: Buffer): string[] {
-    const texts: string[] = [];
+  /**
+   * Consumes the next chunk, and passes on the text of each value as soon as it is complete.
+   * @param onValue returns false if the rest of the body is not needed
+   */
+  push(chunk: Buffer, onValue: (text: string) => boolean): void {
     let start = 0;
     for (let at = 0; at < chunk.length; at += 1) {
       const byte = chunk[at]!;
       if (this.#depth > 0) {
         if (!this.#endsAt(byte)) continue;
-        texts.push(this.#takeText(chunk.subarray(start, at + 1)));
+        if (!onValue(this.#takeText(chunk.subarray(start, at + 1)))) return;
         start = at + 1;
       } else if (isSpace(byte) || byte === OPEN) {
-        const text = this.#takeText(chunk.subarray(start, at));
-        if (text !== '') texts.push(text);
+        const hasValue = at > start || this.#parts.length > 0;
+        if (hasValue && !onValue(this.#takeText(chunk.subarray(start, at)))) return;
         start = byte === OPEN ? at : at + 1;
         this.#depth = byte === OPEN ? 1 : 0;
       }
     }
-    if (start < chunk.length) this.#keep(chunk.subarray(start));
-    return texts;
+    if (start < chunk.length) this.#parts.push(chunk.subarray(start));
   }
 
   /** Returns the text left at the end of the body, or undefined if there is only whitespace. */
   rest(): string | undefined {
-    return this.#bufferedBytes === 0 ? undefined : this.#takeText(Buffer.alloc(0));
-  }
-
-  #keep(bytes: Buffer): void {
-    this.#parts.push(bytes);
-    this.#bufferedBytes += bytes.length;
+    return this.#parts.length === 0 ? undefined : this.#parts.take().toString();
   }
 
   /** Returns the buffered bytes plus `last` as text, and clears the buffer. */
   #takeText(last: Buffer): string {
-    if (this.#bufferedBytes === 0) return last.toString();
-    const bytes = Buffer.concat([...this.#parts, last]);
-    this.#parts = [];
-    this.#bufferedBytes = 0;
-    return bytes.toString();
+    return (this.#parts.length === 0 ? last : this.#parts.take(last)).toString();
   }
 
   /** Scans the next byte of an object. Returns true if it closes the object. */

@@ -1,5 +1,6 @@
 /** Buffers a v2 request body. The partial bodies of all clients share one memory budget. */
 
+import { Chunks } from '../../base/chunks.ts';
 import { type Budget, BudgetShare } from '../calls/budget.ts';
 import { RpcError } from '../calls/call.ts';
 import { type Exchange, respondText } from '../http/exchange.ts';
@@ -18,17 +19,18 @@ export function readBody(
   onTooLong: () => void,
 ): void {
   const share = new BudgetShare(budget);
-  let body = '';
+  const body = new Chunks();
   let isDone = false;
   const finish = (): void => {
     isDone = true;
-    body = '';
+    body.clear();
     share.hold(0);
   };
   exchange.listener = {
     onBody: (chunk) => {
       if (isDone) return;
-      body += chunk.toString('latin1');
+      // A view would pin the buffer that the chunk was read into.
+      body.push(Buffer.from(chunk));
       if (body.length > bytesMax) {
         finish();
         onTooLong();
@@ -44,7 +46,7 @@ export function readBody(
     },
     onEnd: () => {
       if (isDone) return;
-      const whole = body;
+      const whole = body.take().toString('latin1');
       finish();
       onComplete(whole);
     },

@@ -17,6 +17,9 @@ export class FormError extends Error {}
 /** Maximum size of a form: Go's limit, and therefore etcd's. */
 export const FORM_BYTES_MAX = 10 * 1024 * 1024;
 
+/** Maximum parameters in a form or a query. The v2 API knows about twenty. More are rejected. */
+export const FORM_PAIRS_MAX = 10_000;
+
 /** Go's error message for a form that exceeds FORM_BYTES_MAX. */
 export const FORM_TOO_LARGE = 'http: POST too large';
 
@@ -26,6 +29,8 @@ const FORM_TYPE = 'application/x-www-form-urlencoded';
 const TOKEN = /^[!#$%&'*+.^_`{|}~0-9A-Za-z-]*/;
 
 const BAD_ESCAPE = /%(?![0-9a-fA-F]{2})/;
+
+const SPACE = 0x20;
 
 const NOTHING: Form = new Map();
 
@@ -70,7 +75,8 @@ export function isForm(contentType: string | undefined): boolean {
 /** Adds the name-value pairs in `text` to a form. Returns an error message if any is invalid. */
 function addPairs(form: Map<string, string>, text: string): string | undefined {
   let wrong: string | undefined;
-  for (let start = 0; start < text.length; ) {
+  for (let start = 0, count = 1; start < text.length; count += 1) {
+    if (count > FORM_PAIRS_MAX) return `the form has more than ${FORM_PAIRS_MAX} parameters`;
     const ampersand = text.indexOf('&', start);
     const end = ampersand < 0 ? text.length : ampersand;
     const pair = text.slice(start, end);
@@ -102,5 +108,5 @@ function badEscape(text: string): string | undefined {
 
 function decode(text: string): string {
   if (!text.includes('%') && !text.includes('+')) return text;
-  return unescapeBytes(text.replaceAll('+', ' ')).toString('latin1');
+  return unescapeBytes(text, SPACE).toString('latin1');
 }

@@ -3,7 +3,9 @@
  * rarely called, so they use promises.
  */
 
+import { JSON_PARTS_MAX } from '../../../include/gateway.ts';
 import { type Json, printJson } from '../../base/go-json.ts';
+import { hasMoreParts } from '../../base/json-parts.ts';
 import type { Budget } from '../calls/budget.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import type { Caller } from '../calls/principal.ts';
@@ -178,6 +180,9 @@ export class V2Api {
     const { method, origin, outbox } = exchange;
     const fail = (error: unknown): void => respondError(exchange, error, headers);
     const begin = (body: string): void => {
+      if (hasMoreParts(body, JSON_PARTS_MAX)) {
+        return fail(new MessageError(413, `the JSON body has more than ${JSON_PARTS_MAX} values`));
+      }
       authenticate(
         this.#node,
         exchange,

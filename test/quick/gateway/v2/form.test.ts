@@ -1,7 +1,7 @@
 /** Form parameters are parsed as in Go. */
 
 import t from 'tap';
-import { FormError, isForm, readForm } from '../../../../src/gateway/v2/form.ts';
+import { FORM_PAIRS_MAX, FormError, isForm, readForm } from '../../../../src/gateway/v2/form.ts';
 
 const forms: readonly (readonly [query: string, body: string, form: Record<string, string>])[] = [
   ['', '', {}],
@@ -16,6 +16,13 @@ for (const [query, body, form] of forms) {
     t.strictSame(Object.fromEntries(readForm(query, body)), form);
   });
 }
+
+t.test('a form has at most FORM_PAIRS_MAX parameters, counting empty ones', async (t) => {
+  t.equal(readForm('', `${'a&'.repeat(FORM_PAIRS_MAX - 1)}b=1`).get('b'), '1');
+  for (const pair of ['a&', '&']) {
+    t.throws(() => readForm('', pair.repeat(FORM_PAIRS_MAX + 1)), /more than 10000 parameters/);
+  }
+});
 
 const refused: readonly (readonly [query: string, body: string, why: string])[] = [
   ['a=%zz', '', 'invalid URL escape "%zz"'],
