@@ -70,6 +70,15 @@ export const MEMORY_PAIR_BYTES = 256;
  */
 export const MEMORY_SPARE_BYTES: number = 128 * MIB;
 
+/**
+ * Bytes of memory that must stay free when a gateway delivers a large revision to a watch.
+ * Otherwise it cancels the watch.
+ */
+export const REVISION_SPARE_BYTES: number = 48 * MIB;
+
+/** Bytes up to which a revision is delivered to a watch however little memory is free. */
+export const REVISION_UNCHECKED_BYTES: number = 4 * MIB;
+
 /** Bytes up to which a response or a batch of events does not wait for other clients to read. */
 export const SMALL_MESSAGE_BYTES: number = 16 * 1024;
 

@@ -226,7 +226,7 @@ function addServices(
   { clock, log, hasPublicMemberList = false }: GatewayOptions,
 ): void {
   addKv(methods, node);
-  addWatch(methods, node, gate, streams);
+  addWatch(methods, node, gate, streams, log);
   addLease(methods, node);
   addCluster(methods, node, hasPublicMemberList);
   addMaintenance(methods, node, release, log);

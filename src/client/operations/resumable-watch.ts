@@ -47,6 +47,12 @@ export type WatchSink = {
    * @param revision the node's revision when it sent them
    */
   readonly onBatch: (batch: WatchEvents, revision: number) => void;
+  /**
+   * Called for each batch of a revision that arrives in fragments. It may end the watch.
+   *
+   * @param collected the events so far, including the batch's
+   */
+  readonly onFragment?: (batch: WatchBatch, collected: readonly WatchEvent[]) => void;
   /** Called when the watch ends with a WatchError or KvorumError, not when the user ends it. */
   readonly onFailed: (error: KvorumError) => void;
   /** Returns the principal for which a gateway re-creates the watch, if it has changed. */
@@ -210,8 +216,11 @@ export class ResumableWatch implements WatchListener<Link> {
     }
     // Most batches are complete. Their event array is shared by watches with the same events.
     const isWhole = this.#fragments.length === 0 && !batch.isFragment;
-    if (!isWhole) for (const event of batch.events) this.#fragments.push(event);
-    if (batch.isFragment) return;
+    if (!isWhole) {
+      for (const event of batch.events) this.#fragments.push(event);
+      this.#options.sink.onFragment?.(batch, this.#fragments);
+    }
+    if (batch.isFragment || this.#hasEnded) return;
     const events = isWhole ? batch.events : this.#fragments;
     if (!isWhole) this.#fragments = [];
     this.#failedCount = 0;

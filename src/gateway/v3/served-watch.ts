@@ -18,7 +18,12 @@
 
 import { WatchError, type WatchEvents } from '../../../include/client.ts';
 import { NoticeKind } from '../../../include/clients.ts';
-import { type Identity, NO_RANGE_END, type WatchEvent } from '../../../include/kvstore.ts';
+import {
+  type Identity,
+  NO_RANGE_END,
+  type WatchBatch,
+  type WatchEvent,
+} from '../../../include/kvstore.ts';
 import { ENVELOPE_BYTES } from '../../../include/limits.ts';
 import { ErrorCode, KvorumError, type ReplyHeader } from '../../../include/rpc.ts';
 import { unpooledCopy } from '../../base/unpooled-copy.ts';
@@ -27,6 +32,7 @@ import type { WatchCreateRequest } from '../../etcd/schema/watch.ts';
 import type { Call } from '../calls/call.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import type { Outbox } from '../calls/outbox.ts';
+import { LargeRevision } from './large-revision.ts';
 import { bytesOf, fragments, partsOf } from './watch-events.ts';
 
 /** Filter values of WatchCreateRequest. */
@@ -49,6 +55,8 @@ export type WatchOwner = {
   /** Called if the watch's creation is rejected. */
   readonly onRejected: (watch: ServedWatch, error: KvorumError) => void;
   readonly onCompacted: (watch: ServedWatch, compactRevision: number) => void;
+  /** Called if the watch has ended because `revision` does not fit into memory. */
+  readonly onTooLarge: (watch: ServedWatch, revision: number, sizeBytes: number) => void;
   /** Called if the watch fails after it was created. */
   readonly onFailed: (watch: ServedWatch, error: KvorumError) => void;
   /** Called when the client's cancellation is complete. `revision` is the node's revision. */
@@ -57,6 +65,8 @@ export type WatchOwner = {
   readonly areQueued: (events: readonly WatchEvent[]) => boolean;
   /** Returns the client's backlog level. */
   readonly backlog: () => Backlog;
+  /** Whether events are sent as JSON. */
+  readonly isJson: boolean;
   /** The user of the client's token; undefined if there is none or it is not known yet. */
   readonly tokenUser: Identity | undefined;
 };
@@ -93,6 +103,8 @@ export class ServedWatch implements WatchSink {
   #endClaim: (() => void) | undefined;
   /** The ID under which the node lists this watch as paused; 0 if it does not. */
   #pausedId = 0;
+  /** The revision that is arriving in fragments. */
+  #large: LargeRevision | undefined;
 
   constructor(
     node: NodeClient,
@@ -189,6 +201,19 @@ export class ServedWatch implements WatchSink {
     }
     this.isCreated = true;
     this.#owner.onCreated(this, head.revision);
+  }
+
+  onFragment({ events, isFragment }: WatchBatch, collected: readonly WatchEvent[]): void {
+    // A watch that resumes collects the revision again.
+    if (this.#large === undefined || collected.length === events.length) {
+      this.#large = new LargeRevision(this.#node.memory, this.#owner.isJson);
+    }
+    const large = this.#large;
+    if (!isFragment) this.#large = undefined;
+    if (this.#owner.areQueued(collected) || large.add(events, !isFragment)) return;
+    const revision = collected.at(-1)!.kv.modRevision;
+    this.close();
+    this.#owner.onTooLarge(this, revision, large.sizeBytes);
   }
 
   onBatch({ events }: WatchEvents, revision: number): void {

@@ -6,6 +6,7 @@ import {
   WATCH_WAITING_BYTES_MAX,
 } from '../../../include/gateway.ts';
 import type { Identity, WatchEvent } from '../../../include/kvstore.ts';
+import type { Log } from '../../../include/log.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import { FIRST_KEY } from '../../base/key-prefix.ts';
 import { Ring } from '../../base/ring.ts';
@@ -48,8 +49,9 @@ export function addWatch(
   node: NodeClient,
   gate: StartGate,
   streams: WatchStreams,
+  log: Log,
 ): void {
-  methods.stream(WatchService.Watch, (call) => new WatchCall(node, gate, call, streams));
+  methods.stream(WatchService.Watch, (call) => new WatchCall(node, gate, call, streams, log));
 }
 
 /** The status for a client that queues too many requests behind a pending watch creation. */
@@ -66,6 +68,7 @@ class WatchCall implements Receiver<WatchRequest>, WatchOwner {
   tokenUser: Identity | undefined = undefined;
   #isResolvingToken = false;
   readonly #node: NodeClient;
+  readonly #log: Log;
   readonly #gate: StartGate;
   readonly #call: Call<WatchResponse>;
   readonly #streams: WatchStreams;
@@ -83,7 +86,14 @@ class WatchCall implements Receiver<WatchRequest>, WatchOwner {
   /** Whether watches were paused because the client is not reading. */
   #isBehind = false;
 
-  constructor(node: NodeClient, gate: StartGate, call: Call<WatchResponse>, streams: WatchStreams) {
+  constructor(
+    node: NodeClient,
+    gate: StartGate,
+    call: Call<WatchResponse>,
+    streams: WatchStreams,
+    log: Log,
+  ) {
+    this.#log = log;
     this.#node = node;
     this.#gate = gate;
     this.#call = call;
@@ -92,6 +102,10 @@ class WatchCall implements Receiver<WatchRequest>, WatchOwner {
     call.onEnded = () => this.#close();
     call.onDrain = () => this.#onDrain();
     gate.admit(call, () => this.#proceedWaiting());
+  }
+
+  get isJson(): boolean {
+    return this.#call.sendEncoded === undefined;
   }
 
   watchedKeys(): readonly Buffer[] {
@@ -162,11 +176,25 @@ class WatchCall implements Receiver<WatchRequest>, WatchOwner {
     this.#onCreationSettled();
   }
 
-  onCompacted(watch: ServedWatch, compactRevision: number): void {
+  onCompacted(watch: ServedWatch, compactRevision: number, reason: string = ''): void {
     this.#watches.delete(watch.id);
     const header = this.#node.headerAt(0);
-    this.#send({ header, watch_id: watch.id, canceled: true, compact_revision: compactRevision });
+    const ended = { canceled: true, compact_revision: compactRevision, cancel_reason: reason };
+    this.#send({ header, watch_id: watch.id, ...ended });
     this.#queryProgress();
+  }
+
+  /**
+   * Reports the revision as compacted. That is the one cancellation after which every etcd client
+   * reads the keys again, instead of retrying the same revision or dropping the reason.
+   */
+  onTooLarge(watch: ServedWatch, revision: number, sizeBytes: number): void {
+    const remedy = 'delete in parts, watch without prev_kv, or give the member more memory';
+    const { remote } = this.#call.outbox;
+    this.#log.warn('watch cancelled for lack of memory', { remote, revision, sizeBytes, remedy });
+    const what = `revision ${revision} has at least ${sizeBytes} bytes of events`;
+    const reason = `kvorum: ${what}, too many for the member's free memory`;
+    this.onCompacted(watch, revision + 1, `${reason}: read the keys again, and watch from there`);
   }
 
   onFailed(watch: ServedWatch, error: KvorumError): void {

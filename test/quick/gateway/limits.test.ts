@@ -17,6 +17,7 @@ import {
   WATCH_WAITING_BYTES_MAX,
 } from '../../../include/gateway.ts';
 import { LIMITS } from '../../../include/limits.ts';
+import { NO_LOG } from '../../../include/log.ts';
 import { createSystemClock } from '../../../src/base/clock.ts';
 import { KVService } from '../../../src/etcd/schema/kv.ts';
 import { LeaseService } from '../../../src/etcd/schema/lease.ts';
@@ -193,7 +194,7 @@ t.test('too many requests queued behind a pending watch end the stream', async (
   const node = { channel, limits: LIMITS } as unknown as NodeClient;
   const gate = new StartGate();
   gate.openAfter({ progress: (_, resolve) => resolve(1) });
-  addWatch(methods, node, gate, new Set());
+  addWatch(methods, node, gate, new Set(), NO_LOG);
   let ended: RpcStatus | undefined;
   const call: Partial<Call> = {
     outbox: {} as Call['outbox'],

@@ -1,0 +1,80 @@
+/**
+ * Decides whether the gateway has the memory to deliver a large revision to a watch.
+ *
+ * The node sends such a revision in fragments, at the gateway's pace. etcd's API delivers it
+ * atomically, so the gateway collects all its events and then encodes them. That may take far more
+ * than any limit of include/memory.ts, so it is checked against the memory that is really free,
+ * which also accounts for other watches and threads that collect a revision at the same time.
+ */
+
+import { constants } from 'node:buffer';
+import { getHeapStatistics } from 'node:v8';
+import type { WatchEvent } from '../../../include/kvstore.ts';
+import {
+  type MemoryBudget,
+  REVISION_SPARE_BYTES,
+  REVISION_UNCHECKED_BYTES,
+} from '../../../include/memory.ts';
+import { payloadBytes } from '../../base/event-size.ts';
+import { detectMemoryBytes } from '../../base/memory.ts';
+import { anonymousBytes } from '../../base/memory-use.ts';
+
+/** The objects and field names with which one event is encoded. */
+const EVENT_BYTES = 384;
+
+/** JSON is held as base64 in pieces, as one string, and as the bytes for the socket. */
+const JSON_COPIES = 3;
+
+/** No gRPC client accepts a longer message. */
+const GRPC_BYTES_MAX = 2 ** 31 - 1;
+
+/** The memory in use, measured once for all watches that share a fragment. */
+type Usage = { readonly usedBytes: number; readonly heapFreeBytes: number };
+const usages = new WeakMap<object, Usage>();
+
+/** The part of a revision that one watch has collected. */
+export class LargeRevision {
+  /** The size of its keys and values. */
+  sizeBytes = 0;
+  #eventCount = 0;
+  readonly #memory: MemoryBudget;
+  readonly #isJson: boolean;
+
+  constructor(memory: MemoryBudget, isJson: boolean) {
+    this.#memory = memory;
+    this.#isJson = isJson;
+  }
+
+  /**
+   * Adds a fragment, and returns whether the events so far can be encoded.
+   * @param isLast they are encoded next, perhaps right after another watch's
+   */
+  add(events: readonly WatchEvent[], isLast: boolean): boolean {
+    for (const event of events) this.sizeBytes += payloadBytes(event);
+    this.#eventCount += events.length;
+    const objectBytes = this.#eventCount * EVENT_BYTES;
+    const encodedBytes = objectBytes + (this.#isJson ? 4 / 3 : 1) * this.sizeBytes;
+    if (encodedBytes <= REVISION_UNCHECKED_BYTES) return true;
+    if (encodedBytes > (this.#isJson ? constants.MAX_STRING_LENGTH : GRPC_BYTES_MAX)) return false;
+
+    const usage = (isLast ? undefined : usages.get(events)) ?? measure();
+    usages.set(events, usage);
+    const neededBytes = this.#isJson ? JSON_COPIES * encodedBytes : encodedBytes;
+    const freeBytes = this.#limitBytes(encodedBytes) - usage.usedBytes;
+    return (
+      neededBytes + REVISION_SPARE_BYTES <= freeBytes &&
+      (this.#isJson ? neededBytes : objectBytes) + REVISION_SPARE_BYTES <= usage.heapFreeBytes
+    );
+  }
+
+  /** A process may exceed --memory-limit-bytes, which always leaves room for one response. */
+  #limitBytes(encodedBytes: number): number {
+    const { memoryBytes, responseBytesMax } = this.#memory;
+    const detectedBytes = detectMemoryBytes();
+    return encodedBytes <= responseBytesMax ? detectedBytes : Math.min(memoryBytes, detectedBytes);
+  }
+}
+
+function measure(): Usage {
+  return { usedBytes: anonymousBytes(), heapFreeBytes: getHeapStatistics().total_available_size };
+}
