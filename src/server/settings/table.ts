@@ -389,8 +389,8 @@ const CLIENT_PORT_SETTINGS = inGroup(SettingGroup.ClientPort, {
   },
   'gateway-threads': {
     type: integer(1, GATEWAY_THREADS_MAX),
-    whenUnset: '1 to 3, by cores and memory',
-    description: 'Number of threads that serve the client port',
+    whenUnset: '1 to 3, by core count',
+    description: 'Number of threads that serve the client port; at most one per 512 MiB of memory',
   },
   cors: {
     type: listOf(text('an origin'), 'a list of origins'),

@@ -24,7 +24,7 @@ import {
 } from './frontend-supervisor.ts';
 import type { GatewayWorkerData, StartWorker } from './messages.ts';
 
-/** Starts a gateway's threads: `data.threadCount`, or a number based on cores and memory. */
+/** Starts a gateway's threads: `data.threadCount`, or a default, as far as memory allows. */
 export async function startGatewayThreads(
   startWorker: StartWorker,
   data: GatewayWorkerData,
@@ -53,13 +53,13 @@ export async function startGatewayThreads(
 }
 
 /**
- * Returns the default number of gateway threads. A node can serve about three times as many reads
- * as one thread can forward, and needs cores itself. See docs/reference/performance.md.
- * @param threadsMax the threads for which there is memory
+ * Returns the default number of gateway threads for a core count. A node can serve about three
+ * times as many reads as one thread can forward, and needs cores itself. See
+ * docs/reference/performance.md.
  */
-export function threadsFor(coreCount: number, threadsMax: number): number {
+export function threadsFor(coreCount: number): number {
   if (coreCount < 4) return 1;
-  return Math.min(coreCount < 8 ? 2 : 3, threadsMax);
+  return coreCount < 8 ? 2 : 3;
 }
 
 function isSharable({ host, port, isForMetrics }: ListenAddress): boolean {
@@ -72,10 +72,10 @@ async function countThreads(
   log: Log,
 ): Promise<number> {
   const { gatewayThreadsMax, pacedBytes: memoryBytes } = memoryBudget(limits);
-  const count = asked ?? threadsFor(availableParallelism(), gatewayThreadsMax);
-  if (count > gatewayThreadsMax) {
-    const remedy = `set --gateway-threads to ${gatewayThreadsMax}, or add memory`;
-    log.warn('too many gateway threads for the memory', { asked, memoryBytes, remedy });
+  const count = Math.min(asked ?? threadsFor(availableParallelism()), gatewayThreadsMax);
+  if (asked !== undefined && count < asked) {
+    const remedy = 'lower --gateway-threads, or add 512 MiB of memory per thread';
+    log.warn('too little memory for the gateway threads', { asked, count, memoryBytes, remedy });
   }
   const [place] = places;
   if (count === 1 || place === undefined) return 1;

@@ -33,7 +33,7 @@ type OwnOptions = keyof MemberTransportOptions | 'random' | 'tracer' | 'faults';
 export type GatewayWorkerData = FrontendData &
   Omit<GatewayOptions, OwnOptions> & {
     readonly kind: 'gateway';
-    /** Number of gateway threads. Defaults to a number based on cores and memory. */
+    /** Number of gateway threads. Defaults to a number based on the core count. */
     readonly threadCount?: number | undefined;
     /** Tracing settings. Tracing is off if omitted. */
     readonly tracing?: Tracing | undefined;

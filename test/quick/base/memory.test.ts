@@ -35,6 +35,11 @@ t.test('the limits fit into any memory, and none shrinks as it grows', async (t)
   t.strictSame(faults, []);
 });
 
+t.test('there is room for one gateway thread per 512 MiB', async (t) => {
+  const threadsIn = (mib: number): number => budgetOf(mib * MIB).gatewayThreadsMax;
+  t.strictSame([100, 384, 1_023, 1_024, 1_536, 8_192].map(threadsIn), [1, 1, 1, 2, 3, 16]);
+});
+
 t.test('the published sizes have the documented limits on responses', async (t) => {
   const limitsIn = (mib: number): number[] => {
     const { responseBytesMax, unreadBytesMax } = budgetOf(mib * MIB);

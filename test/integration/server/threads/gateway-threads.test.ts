@@ -3,7 +3,6 @@
 import { connect } from 'node:http2';
 import t, { type Test } from 'tap';
 import type { Log, LogFields } from '../../../../include/log.ts';
-import { memoryBudget } from '../../../../src/base/memory.ts';
 import { startThread } from '../../../../src/base/thread.ts';
 import { startGatewayThreads, threadsFor } from '../../../../src/server/threads/gateway-threads.ts';
 import type { GatewayWorkerData, StartWorker } from '../../../../src/server/threads/messages.ts';
@@ -97,7 +96,7 @@ t.test('a port that another gateway shares is reported as in use', async (t) => 
   await t.rejects(second.open(), { message: new RegExp(`^${why}listen EADDRINUSE`) });
 });
 
-t.test('--gateway-threads must be 1 to 16, and its default follows cores and memory', async (t) => {
+t.test('--gateway-threads must be 1 to 16, and its default depends on the cores', async (t) => {
   const readGatewayThreads = (text: string) =>
     tuningOf({ 'gateway-threads': text }).gateway.threadCount;
   t.equal(tuningOf({}).gateway.threadCount, undefined);
@@ -106,11 +105,5 @@ t.test('--gateway-threads must be 1 to 16, and its default follows cores and mem
     const message = `--gateway-threads "${text}": expected a whole number from 1 to 16`;
     t.throws(() => readGatewayThreads(text), { message });
   }
-  const defaultsIn = (mib: number): number[] => {
-    const { gatewayThreadsMax } = memoryBudget({ memoryBytes: mib * 2 ** 20 });
-    return [1, 2, 3, 4, 8, 64].map((coreCount) => threadsFor(coreCount, gatewayThreadsMax));
-  };
-  t.strictSame(defaultsIn(512), [1, 1, 1, 1, 1, 1]);
-  t.strictSame(defaultsIn(1_024), [1, 1, 1, 2, 2, 2]);
-  t.strictSame(defaultsIn(1_536), [1, 1, 1, 2, 3, 3]);
+  t.strictSame([1, 2, 3, 4, 8, 64].map(threadsFor), [1, 1, 1, 2, 3, 3]);
 });
