@@ -76,6 +76,15 @@ export const MEMORY_SPARE_BYTES: number = 128 * MIB;
  */
 export const REVISION_SPARE_BYTES: number = 48 * MIB;
 
+/** The memory of one watch in a gateway, in bytes. */
+export const GATEWAY_WATCH_BYTES = 2_048;
+
+/**
+ * Bytes of memory that must be free for a further watch on the client port, once the gateway's
+ * watches exceed WATCHES_BYTES_MAX. Otherwise it fails with TooManyWatches.
+ */
+export const WATCHES_SPARE_BYTES: number = 96 * MIB;
+
 /** Bytes up to which a revision is delivered to a watch however little memory is free. */
 export const REVISION_UNCHECKED_BYTES: number = 4 * MIB;
 

@@ -32,8 +32,8 @@ import type { WatchCreateRequest } from '../../etcd/schema/watch.ts';
 import type { Call } from '../calls/call.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import type { Outbox } from '../calls/outbox.ts';
-import { LargeRevision } from './large-revision.ts';
 import { bytesOf, fragments, partsOf } from './watch-events.ts';
+import { LargeRevision } from './watch-memory.ts';
 
 /** Filter values of WatchCreateRequest. */
 const NO_PUT = 0;

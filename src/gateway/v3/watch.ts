@@ -23,6 +23,7 @@ import type { StartGate } from '../calls/start-gate.ts';
 import { findTokenUser } from '../calls/token-user.ts';
 import { Backlog, ServedWatch, type WatchOwner } from './served-watch.ts';
 import { cachedEncoding, encodeEvents, eventsOf } from './watch-events.ts';
+import { WatchLimit } from './watch-memory.ts';
 
 /** The watch ID in responses that belong to no particular watch. */
 const NO_WATCH = -1n;
@@ -37,6 +38,7 @@ const GO_CODES: ReadonlyMap<ErrorCode, string> = new Map([
 
 /** The open Watch streams. */
 export type WatchStreams = Set<{
+  readonly watchCount: number;
   /** Returns the start keys of the stream's watches. */
   readonly watchedKeys: () => readonly Buffer[];
   /** Returns how many of them are not registered with the node, because the client is slow. */
@@ -51,8 +53,22 @@ export function addWatch(
   streams: WatchStreams,
   log: Log,
 ): void {
-  methods.stream(WatchService.Watch, (call) => new WatchCall(node, gate, call, streams, log));
+  const countWatches = (): number => [...streams].reduce((sum, each) => sum + each.watchCount, 0);
+  const shared = { node, gate, streams, log, limit: new WatchLimit(node.memory, countWatches) };
+  methods.stream(WatchService.Watch, (call) => new WatchCall(call, shared));
 }
+
+/** The collaborators that all Watch streams of a thread share. */
+type Shared = {
+  readonly node: NodeClient;
+  readonly gate: StartGate;
+  readonly streams: WatchStreams;
+  readonly log: Log;
+  readonly limit: WatchLimit;
+};
+
+/** The objects of a waiting create request, beyond WATCH_REQUEST_BYTES. */
+const CREATE_REQUEST_BYTES = 384;
 
 /** The status for a client that queues too many requests behind a pending watch creation. */
 const TOO_MANY_QUEUED = statusOf(
@@ -69,6 +85,7 @@ class WatchCall implements Receiver<WatchRequest>, WatchOwner {
   #isResolvingToken = false;
   readonly #node: NodeClient;
   readonly #log: Log;
+  readonly #limit: WatchLimit;
   readonly #gate: StartGate;
   readonly #call: Call<WatchResponse>;
   readonly #streams: WatchStreams;
@@ -86,13 +103,8 @@ class WatchCall implements Receiver<WatchRequest>, WatchOwner {
   /** Whether watches were paused because the client is not reading. */
   #isBehind = false;
 
-  constructor(
-    node: NodeClient,
-    gate: StartGate,
-    call: Call<WatchResponse>,
-    streams: WatchStreams,
-    log: Log,
-  ) {
+  constructor(call: Call<WatchResponse>, { node, gate, streams, log, limit }: Shared) {
+    this.#limit = limit;
     this.#log = log;
     this.#node = node;
     this.#gate = gate;
@@ -102,6 +114,10 @@ class WatchCall implements Receiver<WatchRequest>, WatchOwner {
     call.onEnded = () => this.#close();
     call.onDrain = () => this.#onDrain();
     gate.admit(call, () => this.#proceedWaiting());
+  }
+
+  get watchCount(): number {
+    return this.#watches.size;
   }
 
   get isJson(): boolean {
@@ -226,6 +242,7 @@ class WatchCall implements Receiver<WatchRequest>, WatchOwner {
   #mayProceed(request: WatchRequest): boolean {
     const { create_request: created } = request;
     if (!this.#gate.isOpen) return false;
+    if (created !== undefined) this.#limit.update();
     if (this.#creatingCount === 0) return true;
     return created !== undefined && this.#validateCreate(created) === undefined;
   }
@@ -290,6 +307,7 @@ class WatchCall implements Receiver<WatchRequest>, WatchOwner {
       return ErrorCode.WatchRangeEmpty;
     }
     if (id !== 0n && this.#watches.has(id)) return ErrorCode.WatchExists;
+    if (this.#limit.isReached) return ErrorCode.TooManyWatches;
     return start_revision < 0 ? ErrorCode.Compacted : undefined;
   }
 
@@ -391,7 +409,7 @@ function reasonOf({ code, message }: KvorumError): string {
 function sizeOf({ create_request: create }: WatchRequest): number {
   if (create === undefined) return WATCH_REQUEST_BYTES;
   const { key, range_end: end, filters } = create;
-  return WATCH_REQUEST_BYTES + key.length + end.length + 8 * filters.length;
+  return WATCH_REQUEST_BYTES + CREATE_REQUEST_BYTES + key.length + end.length + 8 * filters.length;
 }
 
 /** Copies a request's keys, so that it can outlive its receive buffer. */

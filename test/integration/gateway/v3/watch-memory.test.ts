@@ -1,7 +1,8 @@
-/** A revision that does not fit into the gateway's memory ends its watch, and only that one. */
+/** Large revisions and many watches are served only in the memory that is free. */
 
 import t, { type Test } from 'tap';
 import { LIMITS } from '../../../../include/limits.ts';
+import { GATEWAY_WATCH_BYTES, MEMORY_SHARE_BYTES_MIN } from '../../../../include/memory.ts';
 import { WatchCreateRequest, WatchService } from '../../../../src/etcd/schema/watch.ts';
 import { PacedClient } from '../../../support/conformance/paced-client.ts';
 import { startInProcess } from '../../../support/gateway/in-process.ts';
@@ -45,6 +46,15 @@ t.test('a revision beyond the free memory cancels its watch as compacted', async
     if (text.split('\n').length > 2) break;
   }
   t.match(JSON.parse(text.split('\n')[1]!).result, { canceled: true, cancel_reason: REASON });
+});
+
+t.test('without free memory, watches beyond their share are rejected in order', async (t) => {
+  const { watcher } = await start(t, 64 * MIB, 0);
+  const count = MEMORY_SHARE_BYTES_MIN / GATEWAY_WATCH_BYTES;
+  watcher.send(...Array.from({ length: count + 1_000 }, () => create(RANGE)));
+  const responses = await watcher.until(({ canceled }) => canceled);
+  t.ok(responses.length > count, `${responses.length} responses`);
+  t.match(responses.at(-1), { created: true, cancel_reason: /watches/ });
 });
 
 for (const [name, memoryBytes, mib] of [

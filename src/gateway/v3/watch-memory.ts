@@ -1,19 +1,23 @@
 /**
- * Decides whether the gateway has the memory to deliver a large revision to a watch.
+ * Decides whether the gateway has the memory for a large revision, or for a further watch.
  *
- * The node sends such a revision in fragments, at the gateway's pace. etcd's API delivers it
- * atomically, so the gateway collects all its events and then encodes them. That may take far more
- * than any limit of include/memory.ts, so it is checked against the memory that is really free,
- * which also accounts for other watches and threads that collect a revision at the same time.
+ * The node sends a large revision in fragments, at the gateway's pace. etcd's API delivers it
+ * atomically, so the gateway collects all its events and then encodes them. A watch takes several
+ * times more in the gateway than the node counts for it, and before the node can reject it.
+ *
+ * Both may exceed their term in include/memory.ts. They are then checked against the memory that is
+ * really free, which also accounts for other watches and threads that grow at the same time.
  */
 
 import { constants } from 'node:buffer';
 import { getHeapStatistics } from 'node:v8';
 import type { WatchEvent } from '../../../include/kvstore.ts';
 import {
+  GATEWAY_WATCH_BYTES,
   type MemoryBudget,
   REVISION_SPARE_BYTES,
   REVISION_UNCHECKED_BYTES,
+  WATCHES_SPARE_BYTES,
 } from '../../../include/memory.ts';
 import { payloadBytes } from '../../base/event-size.ts';
 import { detectMemoryBytes } from '../../base/memory.ts';
@@ -27,6 +31,9 @@ const JSON_COPIES = 3;
 
 /** No gRPC client accepts a longer message. */
 const GRPC_BYTES_MAX = 2 ** 31 - 1;
+
+/** Watches that are created between two measurements. */
+const CHECK_WATCHES = 256;
 
 /** The memory in use, measured once for all watches that share a fragment. */
 type Usage = { readonly usedBytes: number; readonly heapFreeBytes: number };
@@ -72,6 +79,33 @@ export class LargeRevision {
     const { memoryBytes, responseBytesMax } = this.#memory;
     const detectedBytes = detectMemoryBytes();
     return encodedBytes <= responseBytesMax ? detectedBytes : Math.min(memoryBytes, detectedBytes);
+  }
+}
+
+/** The limit on the watches of one gateway thread. */
+export class WatchLimit {
+  /** Whether a further watch must be rejected, as of the last `update`. */
+  isReached = false;
+  #uncheckedCount = 0;
+  readonly #memory: MemoryBudget;
+  readonly #countWatches: () => number;
+
+  constructor(memory: MemoryBudget, countWatches: () => number) {
+    this.#memory = memory;
+    this.#countWatches = countWatches;
+  }
+
+  /** Call it before each watch is created. */
+  update(): void {
+    this.#uncheckedCount += 1;
+    if (!this.isReached && this.#uncheckedCount < CHECK_WATCHES) return;
+    this.#uncheckedCount = 0;
+    this.isReached = false;
+    const { memoryBytes, watchesBytesMax } = this.#memory;
+    if (this.#countWatches() * GATEWAY_WATCH_BYTES <= watchesBytesMax) return;
+    const { usedBytes, heapFreeBytes } = measure();
+    const freeBytes = Math.min(memoryBytes, detectMemoryBytes()) - usedBytes;
+    this.isReached = Math.min(freeBytes, heapFreeBytes) < WATCHES_SPARE_BYTES;
   }
 }
 
