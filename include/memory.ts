@@ -18,7 +18,7 @@ const MIB = 1024 * 1024;
 /** The least memory that the limits fit into. A server with less has the same limits. */
 export const MEMORY_BYTES_MIN: number = 384 * MIB;
 
-/** Bytes that a busy server needs for its runtime, one gateway thread, unflushed writes and caches. */
+/** Bytes for a busy server's runtime, one gateway thread, unflushed writes and caches. */
 export const MEMORY_RUNTIME_BYTES: number = 192 * MIB;
 
 /** The memory above which the response limit and the limit on all watches each get a share. */

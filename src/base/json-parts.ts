@@ -6,7 +6,7 @@ const OPEN_ARRAY = 0x5b;
 const BACKSLASH = 0x5c;
 const OPEN_OBJECT = 0x7b;
 
-/** Returns whether JSON has more than `partsMax` objects, arrays and commas. Short text is not read. */
+/** Returns whether JSON has more than `partsMax` objects, arrays and commas. */
 export function hasMoreParts(text: string, partsMax: number): boolean {
   if (text.length <= partsMax) return false;
   let count = 0;

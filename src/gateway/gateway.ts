@@ -3,7 +3,7 @@
  * health. Several threads can each run a gateway and appear as one to clients (see threads/).
  */
 
-import { createServer } from 'node:net';
+import { createServer, type Server } from 'node:net';
 import {
   type AccessRules,
   DEFAULT_ACCESS,
@@ -115,17 +115,8 @@ export async function startGateway(options: GatewayOptions): Promise<Gateway> {
     ? createUiPages({ ...sources, channels: new MemberChannels(node, options) })
     : undefined;
   const pages = new Map([...operatorPages, ...(ui?.pages ?? [])]);
-  const common = {
-    clock,
-    log,
-    tls,
-    node,
-    release,
-    traffic,
-    outboxes,
-    budget,
-    threadCount: place.count,
-  };
+  const threadCount = place.count;
+  const common = { clock, log, tls, node, release, traffic, outboxes, budget, threadCount };
   const dispatcher = new ConnectionDispatcher({
     ...common,
     methods,
@@ -155,16 +146,25 @@ export async function startGateway(options: GatewayOptions): Promise<Gateway> {
     await tracer?.close();
     node.close();
   };
-  const opened = options.listens.map((place, slot) => listen(servers[slot]!, place));
-  const ports = await Promise.all(opened).catch(async (error: Error) => {
-    await Promise.allSettled(opened); // a port that is still opening must be closed too
-    await stop();
-    throw error;
-  });
+  const ports = await listenAll(servers, options.listens, stop);
   gate.openAfter(node);
   for (const server of servers) logAcceptErrors(server, log);
   logStarted(options, place, ports);
   return { ports, stop };
+}
+
+/** Opens each server's port. If one fails, calls `stop` before it rejects. */
+function listenAll(
+  servers: readonly Server[],
+  listens: readonly ListenAddress[],
+  stop: () => Promise<void>,
+): Promise<number[]> {
+  const opened = listens.map((place, slot) => listen(servers[slot]!, place));
+  return Promise.all(opened).catch(async (error: Error) => {
+    await Promise.allSettled(opened); // a port that is still opening must be closed too
+    await stop();
+    throw error;
+  });
 }
 
 function logStarted({ log, listens }: GatewayOptions, place: ThreadSlot, ports: number[]): void {

@@ -72,7 +72,7 @@ forceNewCluster: ""
 forceToken: ""
 
 # config has further settings of `kvorum serve`, by their YAML keys, such as `quota-bytes: 4GiB`.
-# `gateway-threads` defaults to 1 here; request 1Gi of memory for more.
+# `gateway-threads` defaults to 1 here; each thread needs 512Mi of memory.
 config: {}
 
 service:

@@ -4,7 +4,7 @@
  * connection. This lets a browser watch keys and keep leases alive.
  *
  * The token goes in a header that a browser can set: `Sec-WebSocket-Protocol: Bearer, TOKEN`.
- * Without one, it comes from the cookie `token`, if the access rules have left the cookies in place.
+ * Without one, it comes from the cookie `token`, if the access rules allow cookies.
  *
  * The `ws` package does the handshake and the framing. It buffers a message until it is complete,
  * so those bytes are reported to the call, which applies its size limit and the shared budget.

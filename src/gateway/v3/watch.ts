@@ -68,7 +68,7 @@ type Shared = {
 };
 
 /** The objects of a waiting create request, beyond WATCH_REQUEST_BYTES. */
-const CREATE_REQUEST_BYTES = 384;
+export const CREATE_REQUEST_BYTES = 384;
 
 /** The status for a client that queues too many requests behind a pending watch creation. */
 const TOO_MANY_QUEUED = statusOf(

@@ -34,7 +34,7 @@ import { MessageReader } from '../../../src/gateway/grpc/message-reader.ts';
 import type { Exchange, ExchangeListener } from '../../../src/gateway/http/exchange.ts';
 import { BODY_FACTOR_MAX, JsonCall } from '../../../src/gateway/json/json-call.ts';
 import { addLease } from '../../../src/gateway/v3/lease.ts';
-import { addWatch } from '../../../src/gateway/v3/watch.ts';
+import { addWatch, CREATE_REQUEST_BYTES } from '../../../src/gateway/v3/watch.ts';
 import { u32 } from '../../support/gateway/http2/raw-http2.ts';
 
 const ADMIT_ALL = { admit: (_call: unknown, proceed: () => void) => proceed(), follow: () => {} };
@@ -209,7 +209,9 @@ t.test('too many requests queued behind a pending watch end the stream', async (
   const cancel = { cancel_request: { watch_id: 0n } };
   for (let sent = 0; sent < 100_000; sent += 1) receiver.onMessage(cancel);
   t.equal(ended, undefined, 'a client may cancel all its watches at once');
-  const key = Buffer.alloc(WATCH_WAITING_BYTES_MAX - 100_001 * WATCH_REQUEST_BYTES);
+  const key = Buffer.alloc(
+    WATCH_WAITING_BYTES_MAX - 100_001 * WATCH_REQUEST_BYTES - CREATE_REQUEST_BYTES,
+  );
   receiver.onMessage({ create_request: { ...create_request, key } });
   t.equal(ended, undefined);
   receiver.onMessage({ create_request });

@@ -1,4 +1,4 @@
-/** A request with too many parts is rejected while it is decoded, and the largest valid one is not. */
+/** A request with too many parts is rejected while it is decoded. */
 
 import t from 'tap';
 import { JSON_PARTS_MAX } from '../../../include/gateway.ts';

@@ -2,6 +2,7 @@
 
 import { connect } from 'node:http2';
 import t, { type Test } from 'tap';
+import { LIMITS } from '../../../../include/limits.ts';
 import type { Log, LogFields } from '../../../../include/log.ts';
 import { startThread } from '../../../../src/base/thread.ts';
 import { startGatewayThreads, threadsFor } from '../../../../src/server/threads/gateway-threads.ts';
@@ -57,6 +58,21 @@ async function ask(t: Test, { listens }: GatewayWorkerData, count = 24): Promise
   );
   return statuses.filter((status) => status === 200).length;
 }
+
+t.test('a member starts no more threads than its memory allows, and says so', async (t) => {
+  const data = { ...(await twoThreads()), limits: { ...LIMITS, memoryBytes: 512 * 2 ** 20 } };
+  let startedCount = 0;
+  const start: StartWorker = (workerData) => {
+    startedCount += 1;
+    return startThread(BODY, { workerData });
+  };
+  const lines = new Lines();
+  const gateway = await startGatewayThreads(start, data, lines.log, () => undefined);
+  t.teardown(() => gateway.stop());
+  await gateway.open();
+  t.equal(startedCount, 1);
+  t.match(lines.all[0], { event: 'too little memory for the gateway threads', asked: 2, count: 1 });
+});
 
 t.test('a crashed thread is logged and restarted while the other keeps serving', async (t) => {
   const data = await twoThreads();
