@@ -5,7 +5,7 @@ import type { Store } from '../../../include/kvstore.ts';
 import { type Entry, EntryType } from '../../../include/raft.ts';
 import { FrameType, type LoggedCommand } from '../../../include/rpc.ts';
 import { decodeConfiguration } from '../../base/configuration.ts';
-import { reportStartProgress } from '../../base/start-progress.ts';
+import { flushStore } from '../../node/start/bump-revision.ts';
 import { applyCommand, prepareCommand } from '../../node/state-machine/apply-command.ts';
 import { applyStamp } from '../../node/state-machine/stamp.ts';
 import { decodeCommand } from '../../rpc/codecs/command.ts';
@@ -56,13 +56,6 @@ export async function finishBackgroundWork(store: Store): Promise<void> {
 
 function hasBackgroundWork(store: Store): boolean {
   return store.deletions.count() > 0 || store.compactedPhysically() < store.compactRevision();
-}
-
-/** Flushes a store. One that has found corruption would skip the flush silently. */
-export async function flushStore(store: Store): Promise<void> {
-  await store.flush();
-  reportStartProgress();
-  if (store.isHalted()) throw store.corruption();
 }
 
 function isFlushDue(store: Store): boolean {

@@ -12,6 +12,7 @@ import {
 } from '../../kvstore/snapshots/restore.ts';
 import { openStore } from '../../kvstore/store.ts';
 import { firstConfiguration } from '../../node/peers/roster.ts';
+import { flushStore } from '../../node/start/bump-revision.ts';
 import {
   type RestoreOptions,
   restoreDirectory,
@@ -20,7 +21,7 @@ import {
 import { type Reader, readerOfAll, readFile } from '../format/stored-file.ts';
 import type { RestorePlan } from './plan.ts';
 import { readChanges } from './read-changes.ts';
-import { flushStore, replayBatch } from './replay.ts';
+import { replayBatch } from './replay.ts';
 import { snapshotStreamOf } from './snapshot-stream.ts';
 
 /** The member of a new cluster that a restore creates. */

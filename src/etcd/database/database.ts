@@ -40,7 +40,6 @@ export const Bucket = {
   Key: 'key',
   Lease: 'lease',
   Members: 'members',
-  MembersRemoved: 'members_removed',
   Meta: 'meta',
 } as const;
 

@@ -4,14 +4,6 @@ import type { Log } from '../../../include/log.ts';
 import { NO_NODE, type RaftEvent, Role } from '../../../include/node.ts';
 import { WAITS } from '../standing/waits.ts';
 
-/** The name of each role in logs and in `kvorum status`. */
-export const ROLE_NAMES: Readonly<Record<Role, string>> = {
-  [Role.Follower]: 'follower',
-  [Role.PreCandidate]: 'pre-candidate',
-  [Role.Candidate]: 'candidate',
-  [Role.Leader]: 'leader',
-};
-
 /** Logs one Raft event. */
 export function logRaftEvent(log: Log, event: RaftEvent): void {
   switch (event.kind) {

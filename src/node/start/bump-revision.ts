@@ -48,7 +48,7 @@ export async function bumpRevision(
     }
     applyStamp(store, { type, data });
     store.setApplied({ index, term, configuration: configurationAsOf(placed, index) });
-    if (command !== undefined && store.unflushedBytes() >= FLUSH_BYTES) await flush(store);
+    if (command !== undefined && store.unflushedBytes() >= FLUSH_BYTES) await flushStore(store);
   }
   // A removal of v2 nodes still adds events, at the old indexes.
   await finishDeletions(store, store.v2.isRemoving);
@@ -56,7 +56,7 @@ export async function bumpRevision(
   if (count === BUMP_BY_CLOCK) store.skipRevisions(wallMs);
   else store.bumpRevision(count);
   store.setApplied({ ...last, index: last.index + 1 });
-  await flush(store);
+  await flushStore(store);
 }
 
 /** Steps through the deletions in progress for as long as `isNeeded` holds. */
@@ -64,12 +64,12 @@ async function finishDeletions(store: Store, isNeeded: () => boolean): Promise<v
   while (store.deletions.count() > 0 && isNeeded()) {
     store.deletions.step();
     store.deletions.takeFinished();
-    if (store.isHalted() || store.unflushedBytes() >= FLUSH_BYTES) await flush(store);
+    if (store.isHalted() || store.unflushedBytes() >= FLUSH_BYTES) await flushStore(store);
   }
 }
 
-/** A store that has found corruption skips its flushes; here that must stop the start. */
-async function flush(store: Store): Promise<void> {
+/** Flushes a store. One that has found corruption would skip the flush silently. */
+export async function flushStore(store: Store): Promise<void> {
   await store.flush();
   reportStartProgress();
   if (store.isHalted()) throw store.corruption();

@@ -1,7 +1,7 @@
 /** Resource limits for each kind of connection. The values are defined in include/rpc.ts. */
 
 import { REQUEST_BYTES_MAX } from '../../../include/kvstore.ts';
-import { ENVELOPE_BYTES, LIMITS, type Limits } from '../../../include/limits.ts';
+import { ENVELOPE_BYTES, type Limits } from '../../../include/limits.ts';
 import {
   CLIENT_FRAME_LENGTH_MAX,
   CLIENT_INFLIGHT_MAX,
@@ -105,9 +105,6 @@ export function peerLimits({
     silenceTicksMax: Math.ceil(peerReadMs / CONNECTION_TICK_MS),
   };
 }
-
-/** A node's limits on a peer, with default flags. */
-export const PEER_LIMITS: ConnectionLimits = peerLimits(LIMITS);
 
 /** Ticks without progress that end a snapshot, or another pass over a whole store. */
 export const SNAPSHOT_TICKS_MAX = SNAPSHOT_SILENCE_MAX_MS / CONNECTION_TICK_MS;

@@ -118,7 +118,6 @@ export class PeerLink {
   readonly #closedTraffic = createTraffic();
   #peerVersion = 0;
   #roundTripMicros = 0;
-  #roundTripSmoothedMicros = 0;
   #droppedCount = 0;
 
   constructor(options: PeerLinkOptions) {
@@ -150,11 +149,6 @@ export class PeerLink {
   /** Round-trip time of the last PING in microseconds; 0 before the first. */
   get roundTripMicros(): number {
     return this.#roundTripMicros;
-  }
-
-  /** Round-trip time smoothed over about eight PINGs (as RFC 6298 does), in microseconds. */
-  get roundTripSmoothedMicros(): number {
-    return this.#roundTripSmoothedMicros;
   }
 
   /** Messages dropped since the start because the peer was not online. */
@@ -415,12 +409,8 @@ export class PeerLink {
     this.#failedAttempts = 0;
     const micros = this.#nowMicros() - decodeStamp(buffer, start, end);
     if (micros < 0) return;
-    const isFirst = this.#roundTripSmoothedMicros === 0;
     this.#roundTripMicros = micros;
     this.roundTrips.observe(micros / 1_000_000);
-    this.#roundTripSmoothedMicros = isFirst
-      ? micros
-      : Math.round(this.#roundTripSmoothedMicros + (micros - this.#roundTripSmoothedMicros) / 8);
   };
 
   /** Redials after a backoff that doubles with each failure, jittered to 50-100% of its value. */

@@ -89,10 +89,6 @@ export class SafetyChecker {
     return this.#leaders.size;
   }
 
-  get committedCount(): number {
-    return this.#committed.length;
-  }
-
   /** Starts tracking a process that has just started. */
   track(raft: Raft): TrackedProcess {
     return {

@@ -1,4 +1,5 @@
 import t from 'tap';
+import { LIMITS } from '../../../include/limits.ts';
 import { MessageType } from '../../../include/node.ts';
 import * as rpc from '../../../include/rpc.ts';
 import { ERRORS, ErrorCode, FrameType, KvorumError, Retry } from '../../../include/rpc.ts';
@@ -41,7 +42,7 @@ t.test('the protocol limits are consistent with each other', async (t) => {
   t.ok(rpc.SNAPSHOT_QUEUED_BYTES < rpc.PEER_QUEUED_BYTES_MAX);
   for (const { stallTicksMax, silenceTicksMax } of [
     limits.CLIENT_LIMITS,
-    limits.PEER_LIMITS,
+    limits.peerLimits(LIMITS),
     limits.SNAPSHOT_SENDER_LIMITS,
     limits.SNAPSHOT_RECEIVER_LIMITS,
     limits.NODE_LIMITS,

@@ -101,16 +101,14 @@ t.test('a link goes online, and its messages arrive in order', async (t) => {
   );
 });
 
-t.test('the round trip is measured on the clock of the sender, and smoothed', async (t) => {
+t.test('the round trip is measured on the clock of the sender', async (t) => {
   const server = await startServer(t);
   const { link, clock } = await openLink(t, server.port);
   t.equal(link.roundTripMicros, 3_000);
-  t.equal(link.roundTripSmoothedMicros, 3_000);
   clock.advance(CONNECTION_TICK_MS - 3);
   clock.advance(11);
   await until(() => link.roundTripMicros !== 3_000);
   t.equal(link.roundTripMicros, 11_000);
-  t.equal(link.roundTripSmoothedMicros, 4_000);
 });
 
 t.test('a busy link delays its PING until the next message, one tick at most', async (t) => {
