@@ -84,6 +84,32 @@ t.test('a follower serves every write that it has acknowledged', async (t) => {
   t.equal(members.length, 2, 'a leader confirms its own removal');
 });
 
+t.test('a follower forwards the bytes of pipelined writes unchanged', async (t) => {
+  const cluster = await start(t);
+  const endpoints = [`127.0.0.1:${cluster.ports.get(1)}`];
+  const client = clientWith(t, { endpoints }, (address, port) =>
+    port === cluster.ports.get(1) ? openTcp(address, port) : unreachable(),
+  );
+  const { below } = createRandom(1);
+  const written = Array.from({ length: 400 }, (_, slot) => ({
+    key: `k/${String(slot).padStart(3, '0')}`,
+    value: Buffer.from(Array.from({ length: below(40_000) }, () => below(256))),
+  }));
+  const replies = await Promise.all(written.map(({ key, value }) => client.put(key, value)));
+  t.strictSame([...new Set(replies.map(({ nodeId }) => nodeId))], [0], 'the leader served them');
+
+  const { kvs } = await cluster.client([0]).range('k/', { prefix: true });
+  const changed = written.filter(({ value }, slot) => !kvs[slot]?.value.equals(value));
+  t.strictSame(
+    changed.map(({ key }) => key),
+    [],
+  );
+  t.ok(
+    kvs.every(({ version }) => version === 1),
+    'each was applied once',
+  );
+});
+
 t.test('a forwarded write has the permissions of its client', async (t) => {
   const cluster = await start(t);
   const anonymous = relayedTo(t, cluster, 1);
