@@ -37,13 +37,18 @@ function splitBlock(block: string): { hex: string; says: string } {
 /** The reply header, which the examples abbreviate as HEADER. */
 const header = splitBlock(/```header\n([\s\S]*?)```/.exec(document)![1]!);
 
-const examples: Example[] = [...document.matchAll(/```frame (.*)\n([\s\S]*?)```/g)].map(
-  ([, name, block]) => {
-    const { hex, says } = splitBlock(block!);
-    const bytes = Buffer.from(hex.replace('HEADER', header.hex), 'hex');
-    return { name: name!, bytes, says: says.replace('HEADER', header.says) };
-  },
+const moreExamples = readFileSync(
+  new URL('../../support/rpc/example-frames.md', import.meta.url),
+  'utf8',
 );
+
+const examples: Example[] = [
+  ...(document + moreExamples).matchAll(/```frame (.*)\n([\s\S]*?)```/g),
+].map(([, name, block]) => {
+  const { hex, says } = splitBlock(block!);
+  const bytes = Buffer.from(hex.replace('HEADER', header.hex), 'hex');
+  return { name: name!, bytes, says: says.replace('HEADER', header.says) };
+});
 
 /** A decoded value as the document shows it. */
 function shown(value: unknown): unknown {
