@@ -17,7 +17,7 @@ import { Property, UndetectableCase } from './properties.ts';
 import { Rivals } from './rivals.ts';
 import type { Site } from './site.ts';
 import { Tracker } from './tracker.ts';
-import { isSilentReplacement, isUnrecorded } from './undetectable.ts';
+import { isSilentReplacement } from './undetectable.ts';
 import type { MemoryLoss, Volume } from './volume.ts';
 import { startWorkload, type WorkloadObserver } from './workload.ts';
 
@@ -192,8 +192,6 @@ export class Checker implements RunObserver, WorkloadObserver {
     const kind = member!.cluster.standing.conflict?.kind;
     if (kind === undefined) return;
     const { histories, excuses } = this.tracker;
-    // A member without a history number takes a copy for a later state of its own history.
-    if (isUnrecorded(run) && histories.some(({ isCopy }) => isCopy)) return;
     const hasRival = histories.some(
       (each) =>
         each !== state?.history &&
@@ -210,8 +208,8 @@ export class Checker implements RunObserver, WorkloadObserver {
     const own = hasLostForce(run) ? run.state!.history.ancestor : run.state?.history;
     const id = run.volume.identity?.nodeId ?? run.member!.raft.id;
     const isRemoved = this.tracker.histories.some((history) => {
-      // A member without data or a history number cannot tell which history has reached it.
-      const knowsHistory = own !== undefined && hasData(run.state) && !isUnrecorded(run);
+      // A member without data cannot tell which history has reached it.
+      const knowsHistory = own !== undefined && hasData(run.state);
       if (knowsHistory && !history.descendsFrom(own) && !history.isForcedUnrecorded) return false;
       if (history.isCopy && !history.hasTakenOver && history !== own) return false;
       if (history !== own && history.origin === 'forced') return true;

@@ -54,7 +54,7 @@ export class History {
   isAutoRestored = false;
   /** Whether a copy has gained a member outside staging, where it passes for a successor. */
   hasTakenOver = false;
-  /** Whether it was forced from a directory of 0.2, which cannot say what it was forced from. */
+  /** Whether it was forced before its cluster had a history number, and so names no ancestor. */
   isForcedUnrecorded = false;
   #newest: State | undefined;
 

@@ -24,12 +24,6 @@ import type { Site } from './site.ts';
 /** Milliseconds within which a running peer has dialled a member and introduced itself. */
 const REACH_MS = RECONNECT_MAX_MS + 500;
 
-/** Returns whether a directory comes from 0.2, and its cluster has not recorded it since. */
-export function isUnrecorded({ volume, state }: Run): boolean {
-  const isUpgraded = volume.directory.incarnation?.isUpgraded === true;
-  return isUpgraded && state !== undefined && !state.history.newest.configuration.incarnations;
-}
-
 /**
  * Returns whether a snapshot has replaced the other side of a fork, although its index and term
  * were those of a later state. Nothing else of it can be compared with the receiver's log.
