@@ -216,11 +216,6 @@ export class PeerLink {
     if (this.#isOnline) this.#connection!.close(CloseReason.Local, error);
   }
 
-  /** Writes the queued messages now instead of at the end of the event-loop iteration. */
-  flush(): void {
-    if (this.#isOnline) this.#connection!.flush();
-  }
-
   /**
    * Dials immediately, skipping the backoff. Call it when the peer is known to be up.
    *

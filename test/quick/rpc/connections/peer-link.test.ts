@@ -363,7 +363,6 @@ t.test('a closed link calls no callbacks and stops dialing', async (t) => {
   await untilOnline(link);
   link.close();
   link.wake();
-  link.flush();
   t.equal(link.send(vote), false);
   await until(() => server.losses.length === 1);
   t.strictSame(transitions, ['online']);
