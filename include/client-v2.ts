@@ -6,7 +6,7 @@
  *   for await (const { node } of client.v2.watch('/a', { recursive: true })) …
  *
  * v2 errors, such as a failed comparison, are returned in the reply's `refusal` field. Other
- * failures throw KvorumError, including ClusterTooOld while any member runs a release without v2.
+ * failures throw KvorumError.
  * Paths are normalized: `a//b/` becomes `/a/b`.
  */
 
