@@ -14,18 +14,19 @@ import { ErrorCode, KvorumError, type Redirect, type Reply, Retry } from '../../
 import { jitteredBackoffMs, RECONNECT } from '../../base/backoff.ts';
 import type { Clock } from '../../base/clock.ts';
 import { FlushQueue } from '../../rpc/frames/flush-queue.ts';
-import { isOnlyFor, isRepeatable, mayRetry } from './call.ts';
+import { CallState, isOnlyFor, isRepeatable, mayRetry, requiresLogin } from './call.ts';
 import { lostError, rejectedError } from './call-errors.ts';
 import type { Credentials } from './credentials.ts';
-import { Dispatcher } from './dispatcher.ts';
+import { type ChannelOptions, Dispatcher } from './dispatcher.ts';
 import type { Endpoint } from './endpoint.ts';
 import type { Nodes } from './known-nodes.ts';
 import { Link, type LinkCall, type LinkOwner } from './link.ts';
-import { logInAgain, retryAfterLogin, retryWithNewToken } from './logins.ts';
-import type { ChannelOptions } from './router-options.ts';
 
 /** Watch IDs range from 1 to this value. */
 const WATCH_ID_MAX = 0xffff_ffff;
+
+/** Maximum number of retries after a new login. Permissions may keep changing between them. */
+const LOGINS_MAX = 8;
 
 /** Returns a channel that sends every request to one node. It connects on first use. */
 export function openChannel(endpoint: Endpoint, options: ChannelOptions): Channel {
@@ -74,7 +75,7 @@ export class Channel<Known extends Nodes = Nodes> implements LinkOwner {
 
   /** Repeats the login on every connection. Requests wait for it. */
   logIn(): void {
-    logInAgain(this.nodes);
+    for (const link of this.nodes.all) if (link.isConnected) link.logIn();
   }
 
   /** Records a node's failure and fails over from it, if there is another. */
@@ -122,7 +123,9 @@ export class Channel<Known extends Nodes = Nodes> implements LinkOwner {
   onRejected(link: Link, call: LinkCall, error: KvorumError): void {
     const dispatcher = this.dispatcher;
     if (dispatcher.sessions.retryInNewSession(call, error)) return;
-    if (retryAfterLogin(dispatcher, link, call, error)) return;
+    if (this.credentials?.mayRetryLogin(link.endpoint) && mayLogInAgain(call, error)) {
+      return this.#retryAfterLogin(call);
+    }
     // A gateway has no other node. As in etcd, its reads wait for a snapshot however long it takes.
     const awaitsSnapshot = error.code === ErrorCode.SnapshotFailed && this.options.awaitsReads;
     const isCorrupt = error.code === ErrorCode.CorruptCluster || error.code === ErrorCode.DataLoss;
@@ -140,8 +143,18 @@ export class Channel<Known extends Nodes = Nodes> implements LinkOwner {
     dispatcher.backOff(call);
   }
 
+  /** Retries the call once the token is replaced, or else fails it. */
   onLoginRejected(call: LinkCall, error: KvorumError): void {
-    retryWithNewToken(this.dispatcher, call, error);
+    const dispatcher = this.dispatcher;
+    const refresh = this.credentials?.refresh;
+    if (refresh === undefined || !mayLogInAgain(call, error)) return dispatcher.fail(call, error);
+    call.loginCount += 1;
+    dispatcher.parkUntil(call, Number.POSITIVE_INFINITY);
+    refresh().then(
+      () => call.state === CallState.Parked && dispatcher.backOff(call),
+      (failure: KvorumError) =>
+        call.state === CallState.Parked && dispatcher.failAll([call], failure),
+    );
   }
 
   /** A node forwards the requests of its own threads, so a redirect only means "not now". */
@@ -155,4 +168,18 @@ export class Channel<Known extends Nodes = Nodes> implements LinkOwner {
     for (const link of links) link.tick();
     if (!links.some((link) => link.isWatched)) this.dispatcher.sleepIfIdle();
   }
+
+  #retryAfterLogin(call: LinkCall): void {
+    call.loginCount += 1;
+    // A write that was rejected during apply needs a new sequence number, because the old one would
+    // return the cached response.
+    if (!call.isOutcomeUnknown) this.dispatcher.sessions.renumber(call);
+    this.credentials?.renew?.();
+    this.logIn();
+    this.dispatcher.backOff(call);
+  }
+}
+
+function mayLogInAgain({ loginCount }: LinkCall, { code }: KvorumError): boolean {
+  return requiresLogin(code) && loginCount < LOGINS_MAX;
 }

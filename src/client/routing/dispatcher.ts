@@ -9,7 +9,7 @@
  * restricted to one node.
  */
 
-import { CLIENT_CALLS_MAX } from '../../../include/client.ts';
+import { CLIENT_CALLS_MAX, type ClientEvent } from '../../../include/client.ts';
 import {
   type AsRequest,
   ErrorCode,
@@ -20,6 +20,7 @@ import {
 import { jitteredBackoffMs, RETRY } from '../../base/backoff.ts';
 import { Bag } from '../../base/bag.ts';
 import type { Clock, Timer } from '../../base/clock.ts';
+import type { Random } from '../../base/random.ts';
 import { isOrdered } from '../../rpc/codecs/request-columns.ts';
 import { CONNECTION_TICK_MS } from '../../rpc/connections/limits.ts';
 import {
@@ -38,11 +39,29 @@ import { type Credentials, internalRequest } from './credentials.ts';
 import { DeadlineTimer } from './deadline-timer.ts';
 import type { Endpoint } from './endpoint.ts';
 import type { Nodes } from './known-nodes.ts';
-import type { Link, LinkCall } from './link.ts';
+import type { DialOptions, Link, LinkCall } from './link.ts';
 import { probe } from './probe.ts';
-import type { ChannelOptions } from './router-options.ts';
 import { Sessions } from './sessions.ts';
 import { WriteOrder } from './write-order.ts';
+
+/** Options for creating a channel. */
+export type ChannelOptions = DialOptions & {
+  readonly clock: Clock;
+  /** The cluster to accept. Defaults to that of the first response. */
+  readonly clusterId?: bigint | undefined;
+  /** Wait beyond the deadline for keys that the node is reading, as etcd does; see isBeingRead. */
+  readonly awaitsReads?: boolean;
+  /** Give writes session sequence numbers, so that retries are deduplicated. */
+  readonly hasSessions: boolean;
+  /** Keep the order of writes; see write-order.ts. Not for many unrelated callers. */
+  readonly ordersWrites?: boolean;
+  /** Login credentials. The client is anonymous if omitted. */
+  readonly credentials?: Credentials | undefined;
+  /** Largest write that the nodes accept. Defaults to REQUEST_BYTES_MAX. */
+  readonly requestBytesMax?: number | undefined;
+  readonly random: Random;
+  readonly onEvent: (event: ClientEvent) => void;
+};
 
 /** The calls of one client. */
 export class Dispatcher<Known extends Nodes = Nodes> {

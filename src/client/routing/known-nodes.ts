@@ -9,12 +9,18 @@
 
 import { LEARNED_NODES_MAX } from '../../../include/client.ts';
 import type { Redirect } from '../../../include/rpc.ts';
+import type { Random } from '../../base/random.ts';
 import { type Endpoint, formatEndpoint } from './endpoint.ts';
 import type { Link } from './link.ts';
-import type { RouterOptions } from './router-options.ts';
 
 /** The client's initial knowledge of the nodes. */
-export type KnownNodesOptions = Pick<RouterOptions, 'endpoints' | 'random' | 'discoversMembers'>;
+export type KnownNodesOptions = {
+  /** At least one, and no duplicates. */
+  readonly endpoints: readonly Endpoint[];
+  readonly random: Random;
+  /** Request the member list on each new connection. Applies only with a single endpoint. */
+  readonly discoversMembers?: boolean;
+};
 
 /** What a channel needs to know of its nodes. */
 export type Nodes = Pick<KnownNodes, 'all' | 'isSole' | 'linkTo' | 'choose' | 'failOverFrom'>;
@@ -34,7 +40,6 @@ export class KnownNodes {
   /** The endpoint that reads are pinned to. */
   #pin: Link;
 
-  /** @param options its endpoints must have no duplicates */
   constructor(options: KnownNodesOptions, createLink: (endpoint: Endpoint) => Link) {
     const { endpoints, random, discoversMembers = false } = options;
     this.discoversMembers = discoversMembers && endpoints.length === 1;
