@@ -271,10 +271,10 @@ export type SnapshotFormat = {
   readonly sizeBytes: number;
   /**
    * If defined, it receives the same chunks as `chunk` does, before `begin`. Both then lack the
-   * indexes of the keys. A node before release 0.9 sends no such preview.
+   * indexes of the keys.
    */
   readonly preview?: (clusterId: bigint, bytes: Buffer) => void;
-  /** @param sizes the size of each table; empty if the node does not report sizes */
+  /** @param sizes the size of each table */
   readonly begin: (clusterId: bigint, sizes: readonly TableSize[]) => Iterable<Buffer>;
   readonly chunk: (bytes: Buffer) => Iterable<Buffer>;
   readonly end: () => Iterable<Buffer>;
@@ -432,7 +432,7 @@ export type ConnectedClient = {
   readonly alarms: (options?: CallOptions) => Promise<AlarmsReply>;
   /** Disarms an alarm. The reply lists no alarm if it was not active. */
   readonly disarmAlarm: (alarm: Alarm, options?: CallOptions) => Promise<AlarmsReply>;
-  /** Validates, enables or cancels a downgrade of the cluster to an earlier release. */
+  /** Validates, enables or cancels a downgrade of the cluster to the previous release. */
   readonly downgrade: (request: DowngradeRequest, how?: CallOptions) => Promise<DowngradeReply>;
   /**
    * Lists up to SESSION_LIST_MAX sessions, starting at id `from`, with totals of the responses that

@@ -6,10 +6,10 @@ import type { AcquireOptions } from '../../include/recipes.ts';
 import { type ClientEnvironment, createClient } from './create-client.ts';
 import { checkCalls } from './extensions/calls.ts';
 import { type GivenOptions, givenOptions, resolveOptions } from './extensions/connect-options.ts';
-import { namespacedMethods } from './extensions/namespace.ts';
+import { confine } from './extensions/namespace.ts';
 import { orderedWrites } from './extensions/ordered-writes.ts';
 import { createTransactionBuilder } from './extensions/transaction-builder.ts';
-import { RUNTIME, runtimeOf } from './operations/runtime.ts';
+import { runtimeOf } from './operations/runtime.ts';
 import { campaign } from './recipes/election.ts';
 import { acquireLock, tryAcquireLock } from './recipes/lock.ts';
 import { copyBytes } from './recipes/recipe-key.ts';
@@ -67,18 +67,11 @@ function warnOfRestores(client: Client): void {
 }
 
 function complete(base: Client): ConnectedClient {
-  const runtime = runtimeOf(base);
-  const requests = { ...checkCalls({ ...base, ...orderedWrites(base) }), [RUNTIME]: runtime };
   const client: ConnectedClient = {
-    ...requests,
+    ...checkCalls({ ...base, ...orderedWrites(base) }),
     namespace: (prefix) => {
       checkType('namespace: prefix', TYPES.bytes, prefix);
-      if (prefix.length === 0) return client;
-      const bytes = copyBytes(prefix);
-      const inner = {
-        [RUNTIME]: { ...runtime, prefix: runtime.prefix + bytes.toString('latin1') },
-      };
-      return complete({ ...base, ...namespacedMethods(base, bytes), ...inner });
+      return prefix.length === 0 ? client : complete(confine(base, copyBytes(prefix)));
     },
     text: (prefix = '', ...extra) => {
       checkNoOptions('text', extra);

@@ -191,9 +191,7 @@ function createLifetime(
   return lifetime;
 }
 
-type KeyRequests = Pick<Client, 'put' | 'get' | 'range' | 'delete' | 'pages'>;
-
-function keyRequests(parts: ClientParts): KeyRequests {
+function keyRequests(parts: ClientParts) {
   const { send } = parts;
   return {
     put: (key, value, callOptions = {}) =>
@@ -212,12 +210,10 @@ function keyRequests(parts: ClientParts): KeyRequests {
         body: deleteRequest(key, callOptions),
       })),
     pages: (key, callOptions = {}) => readPages(parts, key, callOptions),
-  };
+  } satisfies Partial<OperatorClient>;
 }
 
-type TxnRequests = Pick<Client, 'txn' | 'compareAndSwap' | 'compareAndDelete'>;
-
-function txnRequests({ send }: ClientParts): TxnRequests {
+function txnRequests({ send }: ClientParts) {
   const asTxn = (body: TxnRequest) => ({ type: FrameType.Txn, body });
   return {
     txn: (transaction, callOptions = {}) => send(callOptions, () => asTxn(txnRequest(transaction))),
@@ -235,12 +231,10 @@ function txnRequests({ send }: ClientParts): TxnRequests {
       };
       return swapReply(await send(callOptions, build));
     },
-  };
+  } satisfies Partial<OperatorClient>;
 }
 
-type WatchRequests = Pick<Client, 'watch' | 'history'>;
-
-function watchRequests({ clock, router, send }: ClientParts): WatchRequests {
+function watchRequests({ clock, router, send }: ClientParts) {
   const watch = (key: Bytes, callOptions: WatchOptions = {}) => {
     const only =
       callOptions.endpoint === undefined ? undefined : parseEndpoint(callOptions.endpoint);
@@ -254,21 +248,10 @@ function watchRequests({ clock, router, send }: ClientParts): WatchRequests {
   return {
     watch,
     history: (key, callOptions = {}) => readHistory({ send, watch, clock }, key, callOptions),
-  };
+  } satisfies Partial<OperatorClient>;
 }
 
-type LeaseRequests = Pick<
-  Client,
-  | 'grantLease'
-  | 'revokeLease'
-  | 'keepAliveLease'
-  | 'leaseTimeToLive'
-  | 'leases'
-  | 'holdLease'
-  | 'adoptLease'
->;
-
-function leaseRequests(parts: ClientParts): LeaseRequests {
+function leaseRequests(parts: ClientParts) {
   const { clock, router, send, keeper } = parts;
   const grantLease: Client['grantLease'] = (ttlSeconds, callOptions = {}) => {
     const build = () => ({
@@ -313,30 +296,10 @@ function leaseRequests(parts: ClientParts): LeaseRequests {
       });
     },
     adoptLease,
-  };
+  } satisfies Partial<OperatorClient>;
 }
 
-type ClusterRequests = Pick<
-  OperatorClient,
-  | 'compact'
-  | 'defragment'
-  | 'status'
-  | 'standing'
-  | 'times'
-  | 'copy'
-  | 'hashKv'
-  | 'metrics'
-  | 'setLogLevel'
-  | 'logTail'
-  | 'alarms'
-  | 'disarmAlarm'
-  | 'downgrade'
-  | 'sessions'
-  | 'endSession'
-  | 'moveLeader'
->;
-
-function clusterRequests({ send }: ClientParts): ClusterRequests {
+function clusterRequests({ send }: ClientParts) {
   return {
     compact: (revision, callOptions = {}) =>
       send(callOptions, () => ({
@@ -382,15 +345,10 @@ function clusterRequests({ send }: ClientParts): ClusterRequests {
     },
     moveLeader: (target, callOptions = {}) =>
       send(callOptions, () => ({ type: FrameType.MoveLeader, body: moveLeaderRequest(target) })),
-  };
+  } satisfies Partial<OperatorClient>;
 }
 
-type ClientRequests = Pick<
-  OperatorClient,
-  'clients' | 'disconnectClients' | 'blockClients' | 'unblockClients'
->;
-
-function clientRequests({ send }: ClientParts): ClientRequests {
+function clientRequests({ send }: ClientParts) {
   return {
     clients: (callOptions = {}) => send(callOptions, () => clientsRequest(callOptions)),
     disconnectClients: (selector, callOptions = {}) =>
@@ -399,7 +357,7 @@ function clientRequests({ send }: ClientParts): ClientRequests {
       send(callOptions, () => controlRequest('block', selector, seconds)),
     unblockClients: (selector, callOptions = {}) =>
       send(callOptions, () => controlRequest('unblock', selector)),
-  };
+  } satisfies Partial<OperatorClient>;
 }
 
 function revoke(

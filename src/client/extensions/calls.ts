@@ -9,7 +9,7 @@
 import type { CallOptions, Client } from '../../../include/client.ts';
 import { KvorumError } from '../../../include/rpc.ts';
 import { mapWatcher } from '../operations/map-watcher.ts';
-import { runtimeOf } from '../operations/runtime.ts';
+import { RUNTIME, runtimeOf } from '../operations/runtime.ts';
 import { checkOptions, type Fields } from '../requests/argument-checks.ts';
 import { CALL_FIELDS, PAGE_FIELDS, WATCH_FIELDS } from '../requests/option-fields.ts';
 import { ARGUMENT_CHECKS } from './argument-fields.ts';
@@ -21,8 +21,10 @@ type AsyncMethod = (...args: unknown[]) => Promise<unknown>;
 /** Returns a client's methods with the three steps. */
 export function checkCalls(client: Client): Client {
   const { v2, endpoints, hashPassword, close } = client;
+  const passed = { endpoints, hashPassword, close, [RUNTIME]: runtimeOf(client) };
   const pageFields = { ...PAGE_FIELDS, ...CALL_FIELDS };
   return {
+    ...passed,
     ...checkMethods('', client, METHOD_OPTIONS),
     watch: (key, options) => {
       checkOptions('watch', options, WATCH_FIELDS);
@@ -34,9 +36,6 @@ export function checkCalls(client: Client): Client {
       ...checkMethods('v2.', v2, V2_OPTIONS),
       watch: checkIteration(client, 'v2.watch', v2.watch, V2_OPTIONS.wait.fields),
     },
-    endpoints,
-    hashPassword,
-    close,
   };
 }
 

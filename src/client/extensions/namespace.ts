@@ -17,33 +17,21 @@ import {
   type TxnResult,
 } from '../../../include/kvstore.ts';
 import { mapWatcher } from '../operations/map-watcher.ts';
+import { RUNTIME, runtimeOf } from '../operations/runtime.ts';
 import { TYPES } from '../requests/argument-checks.ts';
 import { prefixEnd, toBuffer } from '../requests/key-requests.ts';
 
-/** The methods that send or return keys. */
-export type KeyMethods = Pick<
-  Client,
-  | 'put'
-  | 'get'
-  | 'range'
-  | 'delete'
-  | 'pages'
-  | 'txn'
-  | 'compareAndSwap'
-  | 'compareAndDelete'
-  | 'watch'
-  | 'history'
-  | 'leaseTimeToLive'
->;
-
-/** Returns the client's key methods, confined to a prefix that is not empty. */
-export function namespacedMethods(client: Client, prefix: Buffer): KeyMethods {
+/** Returns a client whose keys are confined to a prefix that is not empty. */
+export function confine(client: Client, prefix: Buffer): Client {
   const keys = new KeyMapping(prefix);
   const swapped = (reply: SwapReply): SwapReply => ({
     ...reply,
     current: keys.optionalPair(reply.current),
   });
+  const runtime = runtimeOf(client);
   return {
+    ...client,
+    ...{ [RUNTIME]: { ...runtime, prefix: runtime.prefix + prefix.toString('latin1') } },
     put: async (key, value, options) => {
       const reply = await client.put(keys.add(key), value, options);
       return { ...reply, prevKv: keys.optionalPair(reply.prevKv) };

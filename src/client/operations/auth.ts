@@ -78,15 +78,7 @@ export function authRequests(send: SendRequest): AuthRequests {
   };
 }
 
-type UserChanges = Pick<
-  AuthRequests,
-  'addUser' | 'deleteUser' | 'setPassword' | 'grantRole' | 'revokeRole'
->;
-
-function userChanges(
-  change: AuthRequests['changeAuth'],
-  hash: AuthRequests['hashPassword'],
-): UserChanges {
+function userChanges(change: AuthRequests['changeAuth'], hash: AuthRequests['hashPassword']) {
   return {
     addUser: async (user, options = {}) => {
       const passwordHash = options.password === undefined ? '' : await hash(options.password);
@@ -101,15 +93,10 @@ function userChanges(
       change({ action: AuthAction.UserGrantRole, user, role }, options),
     revokeRole: (user, role, options) =>
       change({ action: AuthAction.UserRevokeRole, user, role }, options),
-  };
+  } satisfies Partial<AuthRequests>;
 }
 
-type RoleChanges = Pick<
-  AuthRequests,
-  'addRole' | 'deleteRole' | 'grantPermission' | 'revokePermission' | 'filterRanges'
->;
-
-function roleChanges(change: AuthRequests['changeAuth']): RoleChanges {
+function roleChanges(change: AuthRequests['changeAuth']) {
   return {
     addRole: (role, options) => change({ action: AuthAction.RoleAdd, role }, options),
     deleteRole: (role, options) => change({ action: AuthAction.RoleDelete, role }, options),
@@ -122,7 +109,7 @@ function roleChanges(change: AuthRequests['changeAuth']): RoleChanges {
       change({ action: AuthAction.RoleRevokePermission, role, ...keysOf(key, options) }, options),
     filterRanges: (role, filtersRanges, options) =>
       change({ action: AuthAction.RoleFilterRanges, role, filtersRanges }, options),
-  };
+  } satisfies Partial<AuthRequests>;
 }
 
 /** Returns a permission's key range. As in etcd, an empty key means the smallest key. */

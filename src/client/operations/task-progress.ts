@@ -7,7 +7,7 @@ import { labelsOf, type NodeSample } from './node-rates.ts';
 /** A kind of task and its progress. A node of a later release may name an unknown kind. */
 export type TaskProgress = PassProgress & { readonly task: string };
 
-/** Returns the tasks in progress. Nodes before release 0.9 report none. */
+/** Returns the tasks in progress. */
 export function tasksOf(sample: NodeSample): TaskProgress[] {
   const valueAt = (name: string, slot: number): number => {
     const family = sample.families.find((each) => each.name === name);

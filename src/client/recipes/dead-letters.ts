@@ -28,7 +28,7 @@ export function createDeadLetters(client: Client, name: string): DeadLetters {
     list: async (options) => {
       const { revision, entries } = await letters.list(options);
       const found = new Map<string, Entry<string>>();
-      // The limit does not apply, because release 0.3 deletes a letter without its reason.
+      // The limit does not apply, because older data may have reasons without a letter.
       const listed = await reasons.list({ ...options, limit: 0 });
       for (const reason of listed.entries) found.set(reason.key, reason);
       return { revision, entries: entries.map((each) => withReason(each, found.get(each.key))) };

@@ -1,7 +1,7 @@
 /**
  * Claims a job, and undoes a claim that never reached a handler.
  *
- * Claiming counts an attempt in the version of attempts/ID, which is also how release 0.3 counts.
+ * Claiming counts an attempt in the version of attempts/ID.
  * A version cannot be lowered, so the undo deletes the key and writes it one time fewer.
  */
 

@@ -6,7 +6,7 @@
  *   delays/ID     exists while a failed job must not be delivered; attached to an expiring lease
  *   attempts/ID   written at each delivery, so its version counts them; names the worker's lease
  *   dead/ID       the value of a job that will not be delivered again
- *   reasons/ID    why, as text; written together with dead/ID, except by release 0.3
+ *   reasons/ID    why, as text; written together with dead/ID. Older data may have only one of them
  *
  * A full quota admits the claim, delay and attempts of a job (kvstore/writes/job-markers.ts).
  */
