@@ -1,4 +1,4 @@
-/** The API reference: every export of the package's entry points. */
+/** The API reference: the exports of the package's entry points. */
 
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -25,6 +25,15 @@ const ENTRY_POINTS = [
 const ERROR_CODES =
   'Its members, such as `ErrorCode.Compacted`, are in the ' +
   '[error reference](errors.md#error-codes).';
+
+/** Exports that tune or inspect the implementation. No user of the library needs them. */
+const INTERNAL = [
+  ...['BACKOFF_MAX_MS', 'BACKOFF_MIN_MS', 'LEARNED_NODES_MAX', 'REDIRECT_HOPS_MAX'],
+  ...['TransactionReply', 'Introduction', 'campaignTimer', 'checkRaft', 'newestEntries'],
+  ...['INCARNATIONS_VERSION', 'MEMBER_URLS_VERSION', 'MEMBER_NAME_BYTES_MAX', 'MEMBER_URLS_MAX'],
+  ...['MEMBER_URL_BYTES_MAX', 'INCARNATION_MAX', 'LEASE_KEPT_MS', 'PROMISE_MS_MAX', 'NO_ENTRIES'],
+  ...['TERM_JUMP_MAX', 'TERM_MAX', 'TERM_USABLE_MAX', 'UNKNOWN_PEER_ELECTION_TIMEOUTS'],
+];
 
 /** Headings by the kind of a name's first declaration. */
 const SECTIONS = [
@@ -61,6 +70,7 @@ function emitDeclarations(directory: string): void {
 
 function moduleBlocks(prefix: string, exports: Exports): string[] {
   const names = [...exports.keys()]
+    .filter((name) => !INTERNAL.includes(name))
     .filter((name) => !exports.get(name)![0]!.docstring.includes('@unlisted'))
     .sort();
   const link = (name: string): string => `[${code(name)}](#${prefix}.${name})`;
