@@ -23,28 +23,34 @@ const NUL_REASON =
 /** Decodes UTF-8, with a surrogate escape for each invalid byte. */
 export function bytesToText(bytes: Buffer): string {
   if (isUtf8(bytes)) return bytes.toString();
-  let text = '';
+  // Binary data has an escape for most bytes, and a string for each would exhaust the heap.
+  const units = Buffer.allocUnsafe(2 * bytes.length);
+  let length = 0;
   let start = 0;
   for (let offset = 0; offset < bytes.length; ) {
     const size = characterSize(bytes, offset);
     if (size === 0) {
-      text += bytes.toString('utf8', start, offset);
-      text += String.fromCharCode(SURROGATE_BASE + bytes[offset]!);
+      if (start < offset)
+        length += units.write(bytes.toString('utf8', start, offset), length, 'utf16le');
+      length = units.writeUInt16LE(SURROGATE_BASE + bytes[offset]!, length);
       start = offset + 1;
     }
     offset += Math.max(size, 1);
   }
-  return text + bytes.toString('utf8', start);
+  return units.toString('utf16le', 0, length) + bytes.toString('utf8', start);
 }
 
 /** Reverses `bytesToText`. Ordinary strings are encoded as UTF-8. */
 export function textToBytes(text: string): Buffer {
   if (text.isWellFormed()) return Buffer.from(text);
-  const parts = text.split(/(\p{Cs})/u).map((part) => {
-    const byte = escapedByte(part);
-    return byte === undefined ? Buffer.from(part) : Buffer.of(byte);
-  });
-  return Buffer.concat(parts);
+  const bytes = Buffer.allocUnsafe(Buffer.byteLength(text));
+  let length = 0;
+  for (const character of text) {
+    const byte = escapedByte(character);
+    length =
+      byte === undefined ? length + bytes.write(character, length) : bytes.writeUInt8(byte, length);
+  }
+  return bytes.subarray(0, length);
 }
 
 /** Returns the byte that a surrogate escape stands for, or undefined for any other character. */

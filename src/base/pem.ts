@@ -8,15 +8,21 @@ const BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----([\w\s+/=\\]*)-----END \1-----/g;
 
 /** Returns the file with each block on lines of its own. Other content, such as DER, is kept. */
 export function normalizePem(bytes: Buffer): Buffer {
-  // PEM is printable ASCII, so no other byte matters, whatever the encoding.
-  const text = bytes
-    .toString('latin1')
-    .replaceAll(/[^\n\r -~]+/g, '')
-    .replaceAll(/\r\n?/g, '\n');
+  const text = asciiOf(bytes);
   if (!text.includes('-----BEGIN ')) return bytes;
   const normalized = text.replaceAll(BLOCK, (_block, label: string, body: string) => {
-    const lines = body.replaceAll(/\s|\\[rn]/g, '').match(/.{1,64}/g) ?? [];
+    const lines = body.replaceAll(/\s+|\\[rn]/g, '').match(/.{1,64}/g) ?? [];
     return ['', `-----BEGIN ${label}-----`, ...lines, `-----END ${label}-----`, ''].join('\n');
   });
   return Buffer.from(`${normalized.trim()}\n`);
+}
+
+/** PEM is ASCII, so a BOM, the NUL bytes of UTF-16 and any other character can be dropped. */
+function asciiOf(bytes: Buffer): string {
+  const ascii = Buffer.allocUnsafe(bytes.length);
+  let length = 0;
+  for (let at = 0; at < bytes.length; at += 1) {
+    if (bytes[at]! > 0 && bytes[at]! < 0x80) ascii[length++] = bytes[at]!;
+  }
+  return ascii.toString('latin1', 0, length);
 }

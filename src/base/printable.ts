@@ -19,9 +19,20 @@ const SHORT_ESCAPES: ReadonlyMap<string, string> = new Map([
   ['\r', '\\r'],
 ]);
 
+/** A message may quote its input, such as a script's line of several megabytes. */
+const MESSAGE_LENGTH_MAX = 8_192;
+
 /** Escapes a name or another text that must stay on one line. */
 export function printable(text: string | Buffer): string {
   return textOf(text).replaceAll(UNSAFE, escapeUnsafe);
+}
+
+/** Returns an error or a warning as one printable line. A very long one loses its middle. */
+export function messageLine(text: string): string {
+  const half = MESSAGE_LENGTH_MAX / 2;
+  const isLong = text.length > MESSAGE_LENGTH_MAX;
+  const shown = isLong ? `${text.slice(0, half)} … ${text.slice(-half)}` : text;
+  return `${printable(shown)}\n`;
 }
 
 /** Like `printable`, but keeps tabs and line ends (LF or CRLF), as for a value or a message. */

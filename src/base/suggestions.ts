@@ -11,6 +11,7 @@ export function closestMatch(word: string, known: Iterable<string>): string | un
   let fewest = Math.min(EDIT_DISTANCE_MAX, Math.floor(word.length / LETTERS_PER_EDIT));
   let near: string | undefined;
   for (const candidate of known) {
+    if (Math.abs(word.length - candidate.length) > fewest) continue;
     const count = editDistance(word.toLowerCase(), candidate.toLowerCase());
     if (count > fewest || (near !== undefined && count === fewest)) continue;
     fewest = count;

@@ -4,10 +4,8 @@
  */
 
 import { closeSync, openSync, readSync } from 'node:fs';
+import { USER_FILE_BYTES_MAX } from '../../include/input.ts';
 import { codeTextOf } from './errors.ts';
-
-/** The default size limit, which stops a wrong path such as /dev/zero from filling the memory. */
-const FILE_BYTES_MAX = 16 * 1024 * 1024;
 
 const READ_BYTES = 64 * 1024;
 
@@ -39,7 +37,7 @@ export class UserFileError extends Error {
 
 /** Reads a file without decoding it. @throws UserFileError */
 export function readUserBytes(path: string, options: UserFileOptions = {}): Buffer {
-  const { what, remedy = 'check the path', bytesMax = FILE_BYTES_MAX } = options;
+  const { what, remedy = 'check the path', bytesMax = USER_FILE_BYTES_MAX } = options;
   const name = what === undefined ? path : `${what} ${path}`;
   let bytes: Buffer;
   try {

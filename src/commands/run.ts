@@ -5,6 +5,7 @@
 
 import { basename } from 'node:path';
 import { codeOf, messageOf } from '../base/errors.ts';
+import { messageLine } from '../base/printable.ts';
 import { setProcessName } from '../base/proc-self.ts';
 import { commandArguments, type ParsedArguments } from './line/arguments.ts';
 import {
@@ -264,6 +265,5 @@ async function reportFailure(
     terminal.writeError(await explainUsage(failure, args));
     return;
   }
-  const text = messageOf(failure);
-  terminal.writeError(`Error: ${text}\n`);
+  terminal.writeError(messageLine(`Error: ${messageOf(failure)}`));
 }

@@ -3,9 +3,10 @@
  * several machines are compared.
  */
 
-import { closeSync, openSync, readFileSync, readSync } from 'node:fs';
+import { closeSync, openSync, readSync } from 'node:fs';
 import { ConflictKind } from '../../include/node.ts';
 import { printable } from '../base/printable.ts';
+import { readUserBytes } from '../base/user-file.ts';
 import type { Advice, Diagnosis } from './advice.ts';
 import { BLANK_SOURCE, type Findings, type Source } from './facts.ts';
 import type { History } from './histories.ts';
@@ -145,7 +146,7 @@ export function readJsonReport(path: string): Findings | undefined {
     closeSync(file);
   }
   if (start.toString() !== PREFIX) return undefined;
-  const { diagnosis, sources } = JSON.parse(readFileSync(path, 'utf8'));
+  const { diagnosis, sources } = JSON.parse(readUserBytes(path).toString());
   if (diagnosis !== FORMAT_VERSION || !list(record(SOURCE))(sources)) {
     throw new Error('the report is altered, or from another release: create it again');
   }

@@ -5,8 +5,8 @@
 
 import type { KeyObject, X509Certificate } from 'node:crypto';
 import { statSync } from 'node:fs';
+import { USER_FILE_BYTES_MAX } from '../../include/input.ts';
 import { ErrorCode, KvorumError } from '../../include/rpc.ts';
-import { TLS_FILE_BYTES_MAX } from '../../include/tls.ts';
 import { codeTextOf } from '../base/errors.ts';
 import { normalizePem } from '../base/pem.ts';
 import { readUserBytes } from '../base/user-file.ts';
@@ -24,17 +24,18 @@ export function rejectFile({ path, setting }: PemFile, reason: string, cause?: u
 }
 
 /** Reads a file, and normalizes it if it is PEM. @throws KvorumError BadCredentials */
-export function readPemFile(file: PemFile): Buffer {
+export function readPemFile(file: PemFile, bytesMax = USER_FILE_BYTES_MAX): Buffer {
   let bytes: Buffer;
   try {
     // TLS files are read again on reload, when opening a pipe would block the event loop.
     const isPipe = statSync(file.path).isFIFO();
-    bytes = isPipe ? Buffer.alloc(0) : readUserBytes(file.path, { bytesMax: TLS_FILE_BYTES_MAX });
+    bytes = isPipe ? Buffer.alloc(0) : readUserBytes(file.path, { bytesMax });
   } catch (cause) {
     const code = codeTextOf(cause);
     if (code === 'ENOENT') rejectFile(file, 'no such file: check the path', cause);
     if (code === 'EACCES') rejectFile(file, 'permission denied: check its owner and mode', cause);
-    if (code === 'EFBIG') rejectFile(file, `exceeds the limit of ${TLS_FILE_BYTES_MAX} bytes`);
+    if (code === 'EFBIG')
+      rejectFile(file, `exceeds the limit of ${bytesMax} bytes: check the path`);
     rejectFile(file, `cannot be read: ${code}`, cause);
   }
   return bytes.length === 0 ? rejectFile(file, 'is empty') : normalizePem(bytes);

@@ -11,6 +11,7 @@
  */
 
 import type { X509Certificate } from 'node:crypto';
+import { CRL_FILE_BYTES_MAX } from '../../include/tls.ts';
 import { type DerElement, DerTag, derChildren, derElement } from './der.ts';
 import { nodeTls } from './node-tls.ts';
 import { type PemFile, readPemFile, rejectFile } from './pem-files.ts';
@@ -33,7 +34,7 @@ export function readRevocations(
   file: PemFile,
   authorities: readonly X509Certificate[],
 ): Revocations {
-  const content: Buffer<ArrayBufferLike> = readPemFile(file);
+  const content: Buffer<ArrayBufferLike> = readPemFile(file, CRL_FILE_BYTES_MAX);
   const blocks = [...content.toString('latin1').matchAll(LIST)];
   const lists: Buffer[] = blocks.map(([, body = '']) => Buffer.from(body, 'base64'));
   if (lists.length === 0 && content[0] === DerTag.Sequence) lists.push(content);

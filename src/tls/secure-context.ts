@@ -4,10 +4,10 @@
  */
 
 import type { X509Certificate } from 'node:crypto';
-import { readFileSync } from 'node:fs';
 import type { SecureContext, SecureContextOptions } from 'node:tls';
 import { ErrorCode, KvorumError } from '../../include/rpc.ts';
 import { TLS_VERSIONS, type TlsProtocol } from '../../include/tls.ts';
+import { readUserBytes } from '../base/user-file.ts';
 import { cipherList } from './cipher-suites.ts';
 import { TOO_WEAK, tlsCode } from './error-messages.ts';
 import { nodeCrypto, nodeTls } from './node-tls.ts';
@@ -45,7 +45,7 @@ function readBundle(): string[] {
   const { SSL_CERT_FILE: chosen } = process.env;
   for (const path of chosen ? [chosen] : BUNDLE_PATHS) {
     try {
-      return [readFileSync(path, 'utf8')];
+      return [readUserBytes(path).toString()];
     } catch {
       // This system keeps its bundle elsewhere.
     }

@@ -37,8 +37,8 @@ export async function chooseTimeline(
 export function timelineNeeded(what: string, choices: readonly TimelineHead[]): BackupError {
   const ids = choices.map(({ id }) => id).join(', ');
   const remedy = `see \`kvorum backup list\`, and restore with --timeline set to one of ${ids}`;
-  const times = choices.map(({ id, head }) => `\n  ${describeEnd(id, head.currentMs)}`);
-  return new BackupError(`${what}: ${remedy}${times.join('')}`);
+  const times = choices.map(({ id, head }) => describeEnd(id, head.currentMs));
+  return new BackupError(`${what}: ${remedy} (${times.join('; ')})`);
 }
 
 /** Says until when a timeline was written, by the clock of its cluster. */

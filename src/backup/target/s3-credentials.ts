@@ -86,7 +86,7 @@ function readProfile(path: string, profile: string): Map<string, string> {
   const values = new Map<string, string>();
   let section = 'default';
   for (const line of text.split('\n')) {
-    section = /^\s*\[\s*(.*?)\s*\]/.exec(line)?.[1] ?? section;
+    section = /^\s*\[(.*?)\]/.exec(line)?.[1]?.trim() ?? section;
     const [, key, value] = /^\s*(\w+)\s*=\s*(\S*)/.exec(line) ?? [];
     if (section === profile && key !== undefined) values.set(key.toLowerCase(), value!);
   }

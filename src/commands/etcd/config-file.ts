@@ -73,9 +73,6 @@ const NUMBER: ScalarTag = {
 /** A setting's type decides what a scalar means, so every scalar but null is text. */
 const SCHEMA: SchemaOptions = { schema: 'failsafe', customTags: ['null', NUMBER], merge: true };
 
-/** Maximum nesting depth. etcd's file has four levels; the limit stops a circular YAML alias. */
-const DEPTH_MAX = 8;
-
 /**
  * Reads the file.
  *
@@ -139,7 +136,7 @@ function* flatten(
   path: readonly string[] = [],
 ): Generator<[string, unknown]> {
   for (const [key, value] of Object.entries(map)) {
-    if (isObject(value) && path.length < DEPTH_MAX) yield* flatten(value, [...path, key]);
+    if (isObject(value)) yield* flatten(value, [...path, key]);
     else yield [[...path, key].join('.'), value];
   }
 }

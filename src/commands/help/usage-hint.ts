@@ -1,5 +1,6 @@
 /** Explains an invalid command line with a "did you mean" suggestion and a pointer to the help. */
 
+import { messageLine } from '../../base/printable.ts';
 import { closestMatch } from '../../base/suggestions.ts';
 import { type UsageError, unknownCommand } from '../line/errors.ts';
 import { commandsAfter, flagsAfter, positionalWords } from '../line/tab-completion.ts';
@@ -27,5 +28,5 @@ export async function explainUsage(failure: UsageError, line: readonly string[])
   }
   const suggestion = near === undefined ? '' : `Did you mean ${near}? `;
   const help = command === '' ? 'kvorum --help' : `kvorum ${command} --help`;
-  return `Error: ${message}\n${suggestion}Run '${help}' for usage.\n`;
+  return `${messageLine(`Error: ${message}`)}${suggestion}Run '${help}' for usage.\n`;
 }

@@ -1,10 +1,10 @@
 /** `kvorum put <key> [value]`: writes a pair. Reads the value from stdin if it is omitted. */
 
-import { buffer } from 'node:stream/consumers';
 import { commandArguments } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { type CommandContext, openInvocation } from '../line/context.ts';
 import { rejectArguments } from '../line/errors.ts';
+import { readInputValue } from '../line/input-value.ts';
 import { PUT_FLAGS, readPut, VALUE_NEEDED } from './operations/put.ts';
 
 /** Explains how to pass values that could be mistaken for a missing value. */
@@ -34,7 +34,7 @@ async function readInput(context: CommandContext): Promise<Buffer> {
   const input = context.terminal.input;
   if (input === undefined)
     return rejectArguments('put command needs 2 arguments inside kvorum shell');
-  const value = await buffer(input);
+  const value = await readInputValue(input);
   // A failed command earlier in a pipeline also yields empty input, which must not blank the key.
   if (value.length === 0) rejectArguments(`${VALUE_NEEDED}; ${VALUE_HINT}`);
   return value;

@@ -66,8 +66,13 @@ export const command: Command = defineCommand({
 async function nextLineOrIdle(terminal: Terminal, signal: AbortSignal) {
   const idle = new AbortController();
   const timer = setTimeout(() => idle.abort(), IDLE_MS);
-  const line = await terminal.nextLine(idle.signal).catch(() => undefined);
-  clearTimeout(timer);
-  signal.throwIfAborted();
-  return line;
+  try {
+    return await terminal.nextLine(idle.signal);
+  } catch (error) {
+    if (idle.signal.aborted) return undefined;
+    throw error;
+  } finally {
+    clearTimeout(timer);
+    signal.throwIfAborted();
+  }
 }

@@ -3,6 +3,7 @@
  * words, `"..."` supports Go's escapes, and `'...'` is verbatim.
  */
 
+import { SCRIPT_WORDS_MAX } from '../../../include/input.ts';
 import { bytesToText } from '../../base/byte-text.ts';
 import { goUnquote } from '../printers/go-unquote.ts';
 
@@ -20,6 +21,7 @@ export function tokenizeEtcdctlLine(line: string): EtcdctlTokens {
   for (;;) {
     at += /^\s*/.exec(line.slice(at))?.[0].length ?? 0;
     if (at >= line.length) return { words };
+    if (words.length === SCRIPT_WORDS_MAX) return { expected: `at most ${SCRIPT_WORDS_MAX} words` };
 
     const first = line[at];
     if (first === '"') {

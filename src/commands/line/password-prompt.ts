@@ -4,13 +4,11 @@
  */
 
 import type { Readable } from 'node:stream';
+import { PASSWORD_LINE_BYTES_MAX } from '../../../include/input.ts';
 import { isTtyStream, type Terminal } from '../terminal/terminal.ts';
 import { CommandError, rejectArguments } from './errors.ts';
 import { EXIT_INTERRUPTED } from './interrupts.ts';
 import { checkLine } from './process-input.ts';
-
-/** Maximum length of a line read from a pipe. A password has at most 72 bytes. */
-const LINE_BYTES_MAX = 4_096;
 
 /** Prompts for the login password. */
 export async function promptPassword(terminal: Terminal): Promise<string> {
@@ -76,7 +74,11 @@ async function readHidden(input: Readable): Promise<string> {
 async function readLine(input: Readable): Promise<string> {
   const { afterFirstLine, UserTextDecoder } = await import('../../base/user-text.ts');
   let line: Buffer = Buffer.alloc(0);
-  while (line.length <= LINE_BYTES_MAX) {
+  for (;;) {
+    if (line.length > PASSWORD_LINE_BYTES_MAX) {
+      const what = `the password on stdin does not end within ${PASSWORD_LINE_BYTES_MAX} bytes`;
+      rejectArguments(`${what}: give it on a line of its own`);
+    }
     const chunk = await nextChunk(input);
     if (chunk === undefined) break;
     line = Buffer.concat([line, chunk]);

@@ -1,5 +1,6 @@
 /** Splits a line into words as a Unix shell does, with quotes and backslash escapes. */
 
+import { SCRIPT_WORDS_MAX } from '../../../include/input.ts';
 import { UsageError } from './errors.ts';
 
 /** The words of a line, and whether whitespace follows the last one. */
@@ -22,29 +23,36 @@ const ESCAPES: ReadonlyMap<string, string> = new Map([
  */
 export function tokenizeShellLine(line: string): ShellTokens {
   const words: string[] = [];
-  let word: string | undefined;
+  let word: string[] | undefined;
   let at = 0;
   while (at < line.length) {
     const character = line[at]!;
     at += 1;
     if (/\s/.test(character)) {
-      if (word !== undefined) words.push(word);
+      if (word !== undefined) words.push(word.join(''));
       word = undefined;
     } else if (character === '#' && word === undefined) {
       break;
+    } else if (words.length === SCRIPT_WORDS_MAX) {
+      throw new UsageError(`the line has more than ${SCRIPT_WORDS_MAX} words: quote the value`);
     } else if (character === "'" || character === '"') {
       const end = closingQuote(line, at, character);
       const quoted = line.slice(at, end);
-      word = (word ?? '') + (character === '"' ? resolveEscapes(quoted) : quoted);
+      word ??= [];
+      word.push(character === '"' ? resolveEscapes(quoted) : quoted);
       at = end + 1;
     } else if (character === '\\') {
-      word = (word ?? '') + (line[at] ?? '\\');
+      word ??= [];
+      word.push(line[at] ?? '\\');
       at += 1;
     } else {
-      word = (word ?? '') + character;
+      const plain = /^[^\s'"\\]*/.exec(line.slice(at))![0];
+      word ??= [];
+      word.push(character + plain);
+      at += plain.length;
     }
   }
-  if (word !== undefined) words.push(word);
+  if (word !== undefined) words.push(word.join(''));
   return { words, endsWithBlank: word === undefined };
 }
 
@@ -59,5 +67,8 @@ function closingQuote(line: string, from: number, quote: string): number {
 }
 
 function resolveEscapes(text: string): string {
-  return text.replace(/\\(.)/gs, (whole, character) => ESCAPES.get(character) ?? whole);
+  // `replace` holds all its matches at once, so it gets a long text in parts.
+  return text.replace(/(?:\\.|[^\\]){1,1024}/gs, (part) =>
+    part.replace(/\\(.)/gs, (whole, character) => ESCAPES.get(character) ?? whole),
+  );
 }

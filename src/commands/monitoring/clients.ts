@@ -3,6 +3,7 @@
 import type { ClientSelector } from '../../../include/client.ts';
 import { CLIENT_SELECTORS, type ClientPart, type MissingMember } from '../../../include/clients.ts';
 import { formatGoDuration } from '../../base/go-duration.ts';
+import { messageLine } from '../../base/printable.ts';
 import { commandArguments, type ParsedArguments, rejectPositionals } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { type CommandContext, openInvocation } from '../line/context.ts';
@@ -66,7 +67,9 @@ function listCommand(
       const filters = Object.entries({ address, prefix }).filter(([, name]) => name);
       if (report[part === 'load' ? 'callers' : part].length === 0 && filters.length > 0) {
         const named = filters.map(([flag, name]) => `--${flag} ${JSON.stringify(name)}`);
-        context.terminal.writeError(`Warning: nothing matches ${named.join(' with ')}\n`);
+        context.terminal.writeError(
+          messageLine(`Warning: nothing matches ${named.join(' with ')}`),
+        );
       }
       context.terminal.writeError(describeMissing(report.missing));
     },

@@ -33,6 +33,9 @@ const NUMBERED = [
   { digits: /^U([0-9a-fA-F]{8})/, base: 16, most: 0x10_ffff, isCharacter: true },
 ] as const;
 
+/** Parts that are joined at once. A buffer costs far more memory than an escape has bytes. */
+const PARTS_MAX = 1_024;
+
 /**
  * Parses the quoted string that starts at `start`.
  *
@@ -40,6 +43,7 @@ const NUMBERED = [
  * @returns the bytes, or on a syntax error a description of what was expected
  */
 export function goUnquote(text: string, start: number): Unquoted | string {
+  const joined: Buffer[] = [];
   const parts: Buffer[] = [];
   let at = start + 1;
   for (;;) {
@@ -47,7 +51,7 @@ export function goUnquote(text: string, start: number): Unquoted | string {
     parts.push(textToBytes(plain));
     at += plain.length;
     if (at >= text.length) return 'a closing double quote';
-    if (text[at] === '"') return { bytes: Buffer.concat(parts), end: at + 1 };
+    if (text[at] === '"') return { bytes: Buffer.concat([...joined, ...parts]), end: at + 1 };
 
     const escaped = readEscape(text.slice(at + 1, at + 10));
     if (escaped === undefined) {
@@ -56,6 +60,7 @@ export function goUnquote(text: string, start: number): Unquoted | string {
     }
     parts.push(escaped.bytes);
     at += 1 + escaped.length;
+    if (parts.length >= PARTS_MAX) joined.push(Buffer.concat(parts.splice(0)));
   }
 }
 

@@ -1,6 +1,7 @@
 /** `--check-config` of `kvorum serve`, `kvorum dev` and `kvorum etcd`. */
 
 import type { ServerConfig } from '../../../include/server.ts';
+import { messageLine } from '../../base/printable.ts';
 import { checkConfig } from '../../server/check-config.ts';
 import { CONFIG_VALID } from '../server/flags.ts';
 import type { Terminal } from '../terminal/terminal.ts';
@@ -11,7 +12,8 @@ export async function printConfigCheck(
   { write, writeError }: Terminal,
 ): Promise<void> {
   for (const config of configs) {
-    for (const warning of (await checkConfig(config)).warnings) writeError(`Warning: ${warning}\n`);
+    for (const warning of (await checkConfig(config)).warnings)
+      writeError(messageLine(`Warning: ${warning}`));
   }
   write(CONFIG_VALID);
 }

@@ -3,7 +3,7 @@
  * Every key and value is checked, even one that a flag overrides, and each error names its line.
  */
 
-import { type Document, isAlias, isMap, isNode, isScalar, isSeq, type Scalar } from 'yaml';
+import { isAlias, isMap, isNode, isScalar, isSeq, type Scalar } from 'yaml';
 import { closestMatch } from '../../base/suggestions.ts';
 import { type GivenSetting, parseSetting } from '../../server/settings/settings.ts';
 import {
@@ -44,7 +44,7 @@ export function readConfigFile(path: string): FileSettings {
       throw startupError(`${line}: ${name} is already set at ${first}; keep one`);
     seen.set(name, line);
     const origin = `${line}: ${name}`;
-    const given = { text: textOf(name, resolve(value, document), origin, document), origin };
+    const given = { text: textOf(name, value, origin), origin };
     if (given.text === '') continue;
     parseSetting(name, given);
     settings.set(name, given);
@@ -53,12 +53,12 @@ export function readConfigFile(path: string): FileSettings {
 }
 
 /** Returns a value as the text of the equivalent flag, or '' if the key has no value. */
-function textOf(name: SettingName, value: unknown, origin: string, document: Document): string {
+function textOf(name: SettingName, value: unknown, origin: string): string {
   const { type, default: initial } = settingOf(name);
   const wrongType = (found: string): CommandError =>
     startupError(`${origin} is ${found}: expected ${type.expected}`);
   const scalarText = (node: unknown): string => {
-    if (node === undefined) throw wrongType('an alias without an anchor (quote a leading *)');
+    if (isAlias(node)) throw wrongType('an alias without an anchor (quote a leading *)');
     if (!isScalar(node)) throw wrongType(isSeq(node) ? 'a list' : 'a map');
     if (typeof node.value === 'boolean' && type.kind !== 'boolean') throw wrongType('a boolean');
     const text = sourceOf(node);
@@ -67,7 +67,7 @@ function textOf(name: SettingName, value: unknown, origin: string, document: Doc
   };
   if (value === null || isEmpty(value)) return '';
   if (!isSeq(value) || type.kind !== 'list') return scalarText(value);
-  const items = value.items.map((item) => scalarText(resolve(item, document)));
+  const items = value.items.map(scalarText);
   const text = items.filter((item) => item !== '').join(',');
   // Falling back to the default would replace the user's empty list with another one.
   if (text === '' && initial !== undefined) throw wrongType('an empty list');
@@ -78,10 +78,6 @@ function textOf(name: SettingName, value: unknown, origin: string, document: Doc
 function sourceOf({ value, source }: Scalar): string {
   if (value === null) return '';
   return typeof value === 'string' ? value.trim() : (source ?? String(value));
-}
-
-function resolve(node: unknown, document: Document): unknown {
-  return isAlias(node) ? node.resolve(document) : node;
 }
 
 function isEmpty(node: unknown): boolean {

@@ -12,6 +12,7 @@ export class LineQueue {
   readonly #lines: Ring<string> = new Ring();
   #waiters: Waiter[] = [];
   #hasEnded = false;
+  #failure: Error | undefined;
   readonly #flow: LineFlow;
 
   /** @param flow paused while no consumer is waiting */
@@ -27,8 +28,9 @@ export class LineQueue {
     if (this.#waiters.length === 0) this.#flow.pause();
   }
 
-  /** Marks the end of the input. */
-  end(): void {
+  /** Marks the end of the input. A failure is thrown after the lines before it are taken. */
+  end(failure?: Error): void {
+    this.#failure ??= failure;
     this.#hasEnded = true;
     for (const waiter of this.#waiters.splice(0)) waiter(undefined);
   }
@@ -38,7 +40,13 @@ export class LineQueue {
    *
    * @throws the reason of `signal` if it aborts first
    */
-  next(signal?: AbortSignal): Promise<string | undefined> {
+  async next(signal?: AbortSignal): Promise<string | undefined> {
+    const line = await this.#take(signal);
+    if (line === undefined && this.#failure !== undefined) throw this.#failure;
+    return line;
+  }
+
+  #take(signal: AbortSignal | undefined): Promise<string | undefined> {
     return new Promise((resolve, reject) => {
       if (signal?.aborted === true) return reject(signal.reason);
       const line = this.#lines.shift();

@@ -10,6 +10,7 @@
 
 import { once } from 'node:events';
 import type { Readable, Writable } from 'node:stream';
+import { SCRIPT_LENGTH_MAX } from '../../../include/input.ts';
 import type { LogStyle } from '../../../include/server.ts';
 import { bytesToText, textToBytes } from '../../base/byte-text.ts';
 import { printable, printableLines } from '../../base/printable.ts';
@@ -29,7 +30,7 @@ export type Terminal = {
   /**
    * Returns the next input line without its terminator, or undefined at the end of the input.
    * It is decoded as user-text.ts describes, so it may hold bytes that are not UTF-8.
-   * Rejects with the reason of `signal` if it aborts first.
+   * Rejects if the line is too long, and with the reason of `signal` if it aborts first.
    */
   readonly nextLine: (signal?: AbortSignal) => Promise<string | undefined>;
   /** stdin; undefined if the command may not read it, as inside `kvorum shell`. */
@@ -148,10 +149,15 @@ async function readLines(input: Readable | undefined): Promise<LineQueue> {
   const add = (text: string): void => {
     const [first = '', ...rest] = text.split('\n');
     partial += first;
-    for (const next of rest) {
+    for (const next of partial.length > SCRIPT_LENGTH_MAX ? [] : rest) {
       push(partial);
       partial = next;
     }
+    if (partial.length <= SCRIPT_LENGTH_MAX) return;
+    const what = `a line on stdin is longer than the limit of ${SCRIPT_LENGTH_MAX} bytes`;
+    lines.end(new RangeError(`${what}: check that the input is a script`));
+    partial = '';
+    input.destroy();
   };
   input.on('data', (chunk: Buffer) => add(decoder.write(chunk)));
   input.once('end', () => {

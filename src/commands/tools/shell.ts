@@ -4,13 +4,15 @@
  * errors.
  */
 
-import { readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import { Writable } from 'node:stream';
 import type { Client } from '../../../include/client.ts';
+import { messageLine } from '../../base/printable.ts';
+import { readUserBytes } from '../../base/user-file.ts';
 import { rejectPositionals } from '../line/arguments.ts';
 import { type Command, type CommandTable, defineCommand } from '../line/command.ts';
 import { type CommandContext, openClient, openInvocation } from '../line/context.ts';
@@ -148,7 +150,7 @@ async function runLine(
     return await context.run(words, context);
   } catch (failure) {
     if (!(failure instanceof CommandError)) throw failure;
-    context.terminal.writeError(`Error: ${failure.message}\n`);
+    context.terminal.writeError(messageLine(`Error: ${failure.message}`));
     return failure.exitCode;
   }
 }
@@ -182,7 +184,7 @@ function historyPath(environment: Readonly<Record<string, string | undefined>>):
 /** Reads the history, newest first; empty when there is none. */
 function loadHistory(path: string): string[] {
   try {
-    const lines = readFileSync(path, 'utf8').split('\n');
+    const lines = readUserBytes(path).toString().split('\n');
     return lines
       .filter((line) => line !== '')
       .slice(-HISTORY_LINES_MAX)

@@ -10,6 +10,7 @@
  */
 
 import { createPrivateKey, createPublicKey, createSecretKey, type KeyObject } from 'node:crypto';
+import { USER_FILE_BYTES_MAX } from '../../../include/input.ts';
 import type { Identity } from '../../../include/kvstore.ts';
 import type { Log } from '../../../include/log.ts';
 import { FaultKind, NodeFault } from '../../../include/node.ts';
@@ -155,7 +156,8 @@ export function readKeyFile(field: 'pub-key' | 'priv-key', path: string): KeyFil
   try {
     return { path, content: readUserBytes(path) };
   } catch (cause) {
-    const reason = codeTextOf(cause);
+    const code = codeTextOf(cause);
+    const reason = code === 'EFBIG' ? `it exceeds ${USER_FILE_BYTES_MAX} bytes` : code;
     const what = `${field} ${path} cannot be read (${reason})`;
     throw fault(what, 'specify a file that this user can read', cause);
   }

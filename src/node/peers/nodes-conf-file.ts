@@ -1,8 +1,9 @@
 /** Reads a nodes.conf from disk. The parser is separate because it also runs in a browser. */
 
+import { NODES_CONF_BYTES_MAX } from '../../../include/input.ts';
 import type { ClusterConfig } from '../../../include/node.ts';
 import { readUserFile } from '../../base/user-text.ts';
-import { NODES_CONF_BYTES_MAX, parseNodesConf } from './nodes-conf.ts';
+import { parseNodesConf } from './nodes-conf.ts';
 
 /** Reads and parses a nodes.conf. @throws UserFileError, NodeFault */
 export function readNodesConf(path: string): ClusterConfig {

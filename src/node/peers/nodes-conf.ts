@@ -11,6 +11,7 @@
 
 import { createHash } from 'node:crypto';
 import { isIP } from 'node:net';
+import { NODES_CONF_BYTES_MAX } from '../../../include/input.ts';
 import {
   type ClusterConfig,
   FaultKind,
@@ -25,9 +26,6 @@ import {
   placementOf,
   ZONE_FORM,
 } from '../../base/placement.ts';
-
-/** Maximum size of a nodes.conf: far more than any cluster needs, but still harmless. */
-export const NODES_CONF_BYTES_MAX = 1024 * 1024;
 
 /** Maximum number of members. Beyond a few dozen, more members only add cost. */
 export const NODES_MAX = 64;

@@ -6,6 +6,7 @@
 
 import type { Worker } from 'node:worker_threads';
 import { ServerExitCode } from '../../../include/server.ts';
+import { messageLine } from '../../base/printable.ts';
 import { startThread } from '../../base/thread.ts';
 import { End, ThreadConnections } from '../../rpc/connections/memory-pair.ts';
 import { openServerLog } from '../log/log.ts';
@@ -46,7 +47,7 @@ export function startMember(config: DevConfig, writeError: (text: string) => voi
       return isRunning;
     })
     .catch((cause: Error) => {
-      writeError(`Error: node ${id}: ${cause.message}\n`);
+      writeError(messageLine(`Error: node ${id}: ${cause.message}`));
       frontendCode = ServerExitCode.Failed;
       thread.stop();
       return false;
@@ -154,7 +155,9 @@ class NodeThread {
       worker.once('exit', () => resolve(false));
     });
     const ended = new Promise<number>((resolve) => {
-      worker.on('error', (cause) => this.#writeError(`Error: node ${id}: ${cause.message}\n`));
+      worker.on('error', (cause) =>
+        this.#writeError(messageLine(`Error: node ${id}: ${cause.message}`)),
+      );
       worker.on('exit', (code) => {
         const text = `node ${id} exited with code ${code}; the others keep running\n`;
         if (code !== 0) this.#writeError(text);

@@ -15,6 +15,7 @@ import { gapsBetween, trustedSpans, UNKNOWN_TERM } from '../../../backup/restore
 import { verifyTimeline } from '../../../backup/restore/verify.ts';
 import type { Target } from '../../../backup/target/target.ts';
 import { formatByteSize } from '../../../base/byte-size.ts';
+import { messageLine } from '../../../base/printable.ts';
 import { requestEach } from '../../../base/request-each.ts';
 import type { CommandContext } from '../../line/context.ts';
 import { readSettings, unsupportedFormat } from '../../line/settings.ts';
@@ -32,7 +33,7 @@ export function listBackups(context: CommandContext, argv: ArgumentsCamelCase): 
     if (format === 'json') terminal.write(`${JSON.stringify(records)}\n`);
     else terminal.write(records.map(describe).join('\n'));
     for (const problem of timelines.flatMap((each) => findMissing(target.url, each))) {
-      terminal.writeError(`Warning: ${problem}\n`);
+      terminal.writeError(messageLine(`Warning: ${problem}`));
     }
   });
 }

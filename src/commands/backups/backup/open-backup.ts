@@ -8,6 +8,7 @@ import { chooseTimeline } from '../../../backup/restore/choose-timeline.ts';
 import { parsePoint, type RestoreGoal } from '../../../backup/restore/point.ts';
 import { checkTarget, openTarget } from '../../../backup/target/open-target.ts';
 import { formatByteSize } from '../../../base/byte-size.ts';
+import { messageLine } from '../../../base/printable.ts';
 import { readBackupTarget } from '../../../server/settings/backup.ts';
 import { commandArguments } from '../../line/arguments.ts';
 import type { CommandContext } from '../../line/context.ts';
@@ -46,7 +47,7 @@ export async function withBackup(
       ? (await import('../../../backup/format/encryption.ts')).readIdentities(identityFile)
       : [];
     for (const warning of checkTarget(config, terminal.environment)) {
-      terminal.writeError(`Warning: ${warning}\n`);
+      terminal.writeError(messageLine(`Warning: ${warning}`));
     }
     const reader = { target: await openTarget(config, terminal.environment), identities };
     await withInterruptCleanup(context, (signal) => {

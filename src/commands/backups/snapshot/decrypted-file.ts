@@ -2,6 +2,7 @@
 
 import { createReadStream, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
+import { Readable } from 'node:stream';
 import { messageOf } from '../../../base/errors.ts';
 import type { CommandContext } from '../../line/context.ts';
 import { CommandError, ExitCode } from '../../line/errors.ts';
@@ -27,7 +28,8 @@ export async function withDecryptedFile<T>(
     'backup-identity-file',
   );
   if (keyFile === undefined || !(await isEncryptedFile(path))) return use(path);
-  return withTemporaryCopy(context, path, decrypted(path, keyFile), parent, (copy) =>
+  const input = Readable.from(decrypted(path, keyFile), { objectMode: false });
+  return withTemporaryCopy(context, path, input, parent, (copy) =>
     withInterruptCleanup(context, (signal) => {
       // `use` cannot be cancelled, and a second interrupt kills the process.
       signal.addEventListener('abort', () => rmSync(copy, { force: true }));

@@ -6,6 +6,7 @@ import { type FileHandle, open } from 'node:fs/promises';
 import type { EtcdHash } from '../../../../include/etcd-files.ts';
 import type { SnapshotInfo } from '../../../../include/kvstore.ts';
 import { KvorumError } from '../../../../include/rpc.ts';
+import { withWholeStart } from '../../../base/peek.ts';
 import {
   decodeSnapshotHeader,
   decodeSnapshotTrailer,
@@ -106,6 +107,27 @@ async function withPathInErrors<T>(path: string, read: () => Promise<T>): Promis
     const isExpected = cause instanceof KvorumError || (cause instanceof Error && 'code' in cause);
     if (!isExpected && !(cause instanceof Error && cause.name === 'StoreError')) throw cause;
     throw new CommandError(ExitCode.BadFile, `${path}: ${cause.message}`);
+  }
+}
+
+/**
+ * Yields a stream if it starts like a snapshot, so that no other input is copied to the disk.
+ *
+ * @throws CommandError
+ */
+export async function* checkedSnapshot(
+  name: string,
+  input: AsyncIterable<Buffer>,
+): AsyncGenerator<Buffer> {
+  let isChecked = false;
+  for await (const chunk of withWholeStart(input, SNAPSHOT_HEADER_BYTES)) {
+    const has = (offset: number, magic: Buffer): boolean =>
+      magic.equals(chunk.subarray(offset, offset + magic.length));
+    if (!isChecked && !has(0, AGE_MAGIC) && !has(BBOLT_MAGIC_OFFSET, BBOLT_MAGIC)) {
+      await withPathInErrors(name, async () => decodeSnapshotHeader(chunk));
+    }
+    isChecked = true;
+    yield chunk;
   }
 }
 

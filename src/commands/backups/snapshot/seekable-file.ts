@@ -4,11 +4,13 @@ import { createReadStream, createWriteStream, existsSync, statSync } from 'node:
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
+import type { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import type { CommandContext } from '../../line/context.ts';
 import { CommandError, ExitCode, rejectArguments } from '../../line/errors.ts';
 import { withInterruptCleanup } from '../../line/interrupts.ts';
 import { isTtyStream } from '../../terminal/terminal.ts';
+import { checkedSnapshot } from './open-snapshot.ts';
 
 /**
  * Calls `use` with the path of a regular file: `path` itself, or a temporary copy of its content.
@@ -31,14 +33,14 @@ export async function withSeekableFile(
 }
 
 /**
- * Calls `use` with a private file that holds `input`, in `parent` or else in TMPDIR.
+ * Calls `use` with a private file that holds the snapshot `input`, in `parent` or else in TMPDIR.
  *
  * @param name replaces the file's path in errors
  */
 export async function withTemporaryCopy<T>(
   context: CommandContext,
   name: string,
-  input: NodeJS.ReadableStream | AsyncIterable<Uint8Array>,
+  input: Readable,
   parent: string,
   use: (file: string) => Promise<T>,
 ): Promise<T> {
@@ -52,7 +54,9 @@ export async function withTemporaryCopy<T>(
   const copy = join(directory, 'snapshot');
   try {
     await withInterruptCleanup(context, (signal) =>
-      pipeline(input, createWriteStream(copy), { signal }).catch((cause: Error) => {
+      pipeline(input, (chunks) => checkedSnapshot(name, chunks), createWriteStream(copy), {
+        signal,
+      }).catch((cause: Error) => {
         signal.throwIfAborted();
         if (cause instanceof CommandError) throw cause;
         const what = `cannot copy ${name} to ${dirname(directory)}`;

@@ -6,6 +6,7 @@
  * Only brackets and strings are tracked here. The caller parses each object.
  */
 
+import { IMPORT_OBJECT_LENGTH_MAX, IMPORT_OBJECT_PARTS_MAX } from '../../../../include/input.ts';
 import { CommandError, ExitCode } from '../../line/errors.ts';
 
 /** The text of one object. */
@@ -18,11 +19,10 @@ export type JsonObject = {
   readonly position: number;
 };
 
-/** Maximum length of an object: enough for the largest default request with every byte escaped. */
-const OBJECT_LENGTH_MAX = 16 * 1024 * 1024;
-
 /** What may separate objects. Concatenated files can have a BOM in the middle. */
 const SEPARATORS = ' \t\n,\ufeff';
+
+const FORMATS = '`kvorum export`, `etcdctl get -w json` or `consul kv export`';
 
 const KVS_START = /"kvs"\s*:\s*$/;
 
@@ -33,12 +33,14 @@ export class JsonObjects {
   #text = '';
   #startLine = 0;
   #depth = 0;
+  /** Commas and opening brackets in the object. Each costs the JSON parser far more than a byte. */
+  #partCount = 0;
   #isInString = false;
   #isEscaped = false;
   #list: JsonObject['list'];
   #position = 0;
   /** The start of the range response whose `kvs` are being read. */
-  #response = { text: '', line: 0 };
+  #response = { text: '', line: 0, partCount: 0 };
 
   /** Yields the objects that this chunk completes. @throws CommandError */
   *push(chunk: string): Generator<JsonObject> {
@@ -53,18 +55,16 @@ export class JsonObjects {
         if (character === '\n') throw inputError(this.line - 1, 'a string has no closing quote');
         this.#isInString = this.#isEscaped || character !== '"';
         this.#isEscaped = !this.#isEscaped && character === '\\';
-      } else if (character === '[' && this.#depth === 1 && this.#list === undefined) {
-        this.#text += chunk.slice(start, at);
-        start = at;
-        if (KVS_START.test(this.#text.slice(-64))) this.#enterKvs();
+      } else if (character === '[' && this.#startsKvs(chunk.slice(start, at))) {
+        this.#enterKvs(chunk.slice(start, at));
       } else if (this.#closesObject(character)) {
         yield this.#take(chunk.slice(start, at + 1));
       }
     }
     if (this.#depth > 0) this.#text += chunk.slice(start);
-    if (this.#text.length > OBJECT_LENGTH_MAX) {
-      const reason = `the object that starts here does not end within ${OBJECT_LENGTH_MAX} bytes`;
-      throw inputError(this.#startLine, reason);
+    if (this.#text.length > IMPORT_OBJECT_LENGTH_MAX) {
+      const limit = `${IMPORT_OBJECT_LENGTH_MAX} bytes`;
+      throw inputError(this.#startLine, `the object that starts here does not end within ${limit}`);
     }
   }
 
@@ -82,6 +82,7 @@ export class JsonObjects {
     if (character === '{') {
       this.#depth = 1;
       this.#startLine = this.line;
+      this.#partCount = 1;
     } else if (character === '[' && this.#list === undefined) {
       this.#list = 'array';
       this.#position = 0;
@@ -90,20 +91,33 @@ export class JsonObjects {
       this.#list = undefined;
     } else {
       const found = JSON.stringify(chunk.slice(at, at + 20).split('\n')[0]);
-      const formats = '`kvorum export`, `etcdctl get -w json` or `consul kv export`';
-      throw inputError(this.line, `expected a JSON object, not ${found}; use ${formats}`);
+      throw inputError(this.line, `expected a JSON object, not ${found}; use ${FORMATS}`);
     }
   }
 
   #closesObject(character: string): boolean {
+    if (',[{'.includes(character)) this.#partCount += 1;
+    if (this.#partCount > IMPORT_OBJECT_PARTS_MAX) {
+      const what = `the object that starts here has more than ${IMPORT_OBJECT_PARTS_MAX} parts`;
+      throw inputError(this.#startLine, `${what}, so it is not a pair; use ${FORMATS}`);
+    }
     if (character === '"') this.#isInString = true;
     else if (character === '{') this.#depth += 1;
     else if (character === '}') this.#depth -= 1;
     return this.#depth === 0;
   }
 
-  #enterKvs(): void {
-    this.#response = { text: `${this.#text}[`, line: this.#startLine };
+  #startsKvs(last: string): boolean {
+    if (this.#depth > 1 || this.#list !== undefined) return false;
+    return KVS_START.test(this.#text.slice(-64) + last.slice(-64));
+  }
+
+  #enterKvs(last: string): void {
+    this.#response = {
+      text: `${this.#text}${last}[`,
+      line: this.#startLine,
+      partCount: this.#partCount + 1,
+    };
     this.#text = '';
     this.#depth = 0;
     this.#list = 'kvs';
@@ -113,6 +127,7 @@ export class JsonObjects {
   #resumeResponse(): void {
     this.#text = this.#response.text;
     this.#startLine = this.#response.line;
+    this.#partCount = this.#response.partCount;
     this.#depth = 1;
   }
 

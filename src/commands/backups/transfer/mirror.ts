@@ -87,7 +87,7 @@ export class Mirror {
       inOneHistory(destination, outer, (inner) => this.#copyAndFollow(inner)),
     ).catch((cause: unknown) => {
       if (!DIVERGED.some((code) => hasCode(cause, code))) throw cause;
-      throw new CommandError(ExitCode.Error, `${messageOf(cause)}\n${REMEDY}`, { cause });
+      throw new CommandError(ExitCode.Error, `${messageOf(cause)}. ${REMEDY}`, { cause });
     });
   }
 

@@ -29,8 +29,6 @@ export type Members = ReadonlyMap<string, unknown>;
 
 const LEASE_ID_MAX = 2n ** 63n - 1n;
 
-const BASE64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/;
-
 const NAMES: readonly string[] = ['key', 'value', 'lease', 'ttl'];
 
 /** Formats a pair as a JSON line, including its line feed. */
@@ -69,9 +67,16 @@ function bytesJson(bytes: Buffer) {
   return isUtf8(bytes) ? bytes.toString() : { base64: bytes };
 }
 
+/** A pattern that repeats groups of four would overflow the stack on a value of some megabytes. */
+function isBase64(found: unknown): found is string {
+  return (
+    typeof found === 'string' && found.length % 4 === 0 && /^[A-Za-z0-9+/]*={0,2}$/.test(found)
+  );
+}
+
 /** Decodes a member that must be base64. @throws Error */
 export function readBase64(name: string, found: unknown): Buffer {
-  if (typeof found === 'string' && BASE64.test(found)) return Buffer.from(found, 'base64');
+  if (isBase64(found)) return Buffer.from(found, 'base64');
   throw new Error(`expected ${name} to be a base64 string`);
 }
 
@@ -80,7 +85,7 @@ export function readBytes(name: string, found: unknown): Buffer {
   if (typeof found === 'string' && found.isWellFormed()) return Buffer.from(found);
   if (typeof found === 'object' && found !== null && 'base64' in found) {
     const { base64 } = found;
-    if (typeof base64 === 'string' && BASE64.test(base64)) return Buffer.from(base64, 'base64');
+    if (isBase64(base64)) return Buffer.from(base64, 'base64');
   }
   throw new Error(`expected ${name} to be a string or {"base64":"..."}`);
 }

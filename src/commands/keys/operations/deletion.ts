@@ -4,6 +4,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { ArgumentsCamelCase, InferredOptionTypes } from 'yargs';
 import type { DeleteOptions } from '../../../../include/client.ts';
 import { goQuote } from '../../../base/go-quote.ts';
+import { messageLine } from '../../../base/printable.ts';
 import type { CommandContext } from '../../line/context.ts';
 import { rejectArguments } from '../../line/errors.ts';
 import { untilInterrupted } from '../../line/interrupts.ts';
@@ -58,7 +59,7 @@ export function readDeletion(args: readonly string[], argv: Argv, isEtcdctl: boo
 
 /** Prints a deletion's warning, and gives the user time to interrupt the command. */
 export function offerToCancel(context: CommandContext, warning: string): Promise<void> {
-  context.terminal.writeError(`Warning: ${warning}\n`);
+  context.terminal.writeError(messageLine(`Warning: ${warning}`));
   return untilInterrupted(context, (signal) =>
     pause(CANCEL_MS, undefined, { signal }).catch(() => signal.throwIfAborted()),
   );

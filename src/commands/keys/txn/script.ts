@@ -6,6 +6,8 @@
  */
 
 import type { Condition, Operation, Transaction } from '../../../../include/client.ts';
+import { SCRIPT_LENGTH_MAX } from '../../../../include/input.ts';
+import { TXN_PARTS_MAX } from '../../../../include/kvstore.ts';
 import { findEncodingFault, INVALID_TEXT, SAVE_AS_UTF8 } from '../../../base/byte-text.ts';
 import { CommandError, ExitCode } from '../../line/errors.ts';
 import { readCompare, type ScriptError } from './compare.ts';
@@ -46,6 +48,11 @@ export async function readTransaction(source: ScriptSource): Promise<Transaction
   const { nextLine, prompt, rest, isEtcdctl = false } = source;
   let lineNumber = 0;
   let partCount = 0;
+  let length = 0;
+  const checkLength = (line: string): void => {
+    length += line.length + 1;
+    if (length > SCRIPT_LENGTH_MAX) throw tooLarge(`${SCRIPT_LENGTH_MAX} bytes`);
+  };
 
   /** Reads lines up to a blank one. */
   const readPart = async <T>(
@@ -66,6 +73,10 @@ export async function readTransaction(source: ScriptSource): Promise<Transaction
         return found;
       }
       try {
+        checkLength(line);
+        if (lineNumber - partCount > TXN_PARTS_MAX) {
+          throw tooLarge(`${TXN_PARTS_MAX} comparisons and operations`);
+        }
         if (!isEtcdctl || hasLostBytes(line)) checkEncoding(line, lineNumber);
         found.push(acceptLine(line, lineNumber, read));
       } catch (error) {
@@ -85,6 +96,12 @@ export async function readTransaction(source: ScriptSource): Promise<Transaction
     then: then.map(({ operation }) => operation),
     otherwise: otherwise.map(({ operation }) => operation),
   };
+}
+
+function tooLarge(limit: string): CommandError {
+  const remedy = 'split the transaction, or use `kvorum import`';
+  const text = `the script exceeds the limit of ${limit}: ${remedy}`;
+  return new CommandError(ExitCode.BadInput, text);
 }
 
 /** The surrogate pair of a valid character can end in the same code unit. */
@@ -108,6 +125,8 @@ async function checkEnd(source: ScriptSource, lastLine: number): Promise<void> {
   for (let lineNumber = lastLine + 1; ; lineNumber += 1) {
     const line = (await source.nextExtraLine?.())?.trim();
     if (line === undefined) return;
+    if (lineNumber - lastLine > TXN_PARTS_MAX)
+      throw tooLarge(`${TXN_PARTS_MAX} trailing blank lines`);
     if (line === '') continue;
     const reason =
       `line ${lineNumber}: ${line} follows the failure section, which ended at line ${lastLine}; ` +

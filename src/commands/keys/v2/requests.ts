@@ -1,11 +1,11 @@
 /** Sends the request for each one-shot v2 command and prints the response. */
 
-import { buffer } from 'node:stream/consumers';
 import type { Client } from '../../../../include/client.ts';
 import type { V2Reply } from '../../../../include/rpc.ts';
 import { textToBytes } from '../../../base/byte-text.ts';
 import { ExitCode, ReportedFailure } from '../../line/errors.ts';
 import { integerFlag, secondsFlag } from '../../line/flag-values.ts';
+import { readInputValue } from '../../line/input-value.ts';
 import type { Terminal } from '../../terminal/terminal.ts';
 import { eventOf, printNames, printResult, type V2Format, v2Error } from './responses.ts';
 import type { V2Command } from './subcommands.ts';
@@ -85,7 +85,7 @@ export function readKey({ args }: Pick<V2Invocation, 'args'>): string {
 async function readValue({ args, terminal }: V2Invocation): Promise<Buffer> {
   const [, value] = args;
   if (value !== undefined) return textToBytes(value);
-  const read = terminal.input && (await buffer(terminal.input));
+  const read = terminal.input && (await readInputValue(terminal.input));
   if (!read?.length) throw v2Error('value required');
   return read;
 }

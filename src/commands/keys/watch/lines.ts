@@ -7,6 +7,7 @@
 
 import type { Watcher } from '../../../../include/client.ts';
 import { messageOf } from '../../../base/errors.ts';
+import { messageLine } from '../../../base/printable.ts';
 import type { CommandContext, Invocation } from '../../line/context.ts';
 import { CommandError, ExitCode } from '../../line/errors.ts';
 import { tokenizeEtcdctlLine } from '../../line/etcdctl-tokenizer.ts';
@@ -49,7 +50,7 @@ export async function watchLines(
       const request = readLine(line.trim(), context);
       if (request.kind === 'watch') await startWatch(request.wanted);
       else if (request.kind === 'progress') requestProgress(watchers);
-      else terminal.writeError(`Invalid command ${line.trim()} (${request.reason})\n`);
+      else terminal.writeError(messageLine(`Invalid command ${line.trim()} (${request.reason})`));
     }
   } finally {
     await Promise.all(watchers.map((watcher) => watcher.close()));

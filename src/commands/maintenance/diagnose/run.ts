@@ -3,6 +3,7 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { ArgumentsCamelCase } from 'yargs';
+import { messageLine } from '../../../base/printable.ts';
 import { usesTls } from '../../../client/routing/transport.ts';
 import { diagnose } from '../../../diagnose/advice.ts';
 import {
@@ -47,7 +48,7 @@ export async function runDiagnosis(
   const access: PathAccess = {
     credentialsFile: flag('backup-credentials-file'),
     environment: terminal.environment,
-    warn: (warning) => terminal.writeError(`Warning: ${warning}\n`),
+    warn: (warning) => terminal.writeError(messageLine(`Warning: ${warning}`)),
     readSnapshot: readSnapshotState,
   };
 

@@ -23,7 +23,7 @@ import {
 } from '../../../../include/certificates.ts';
 import { codeTextOf } from '../../../base/errors.ts';
 import { normalizePem } from '../../../base/pem.ts';
-import { readUserBytes } from '../../../base/user-file.ts';
+import { readUserBytes, UserFileError } from '../../../base/user-file.ts';
 import {
   daysLeft,
   describeCertificate,
@@ -166,6 +166,7 @@ function attempt<T>(path: string, done: 'read' | 'created' | 'written', act: () 
     return act();
   } catch (cause) {
     const reason = codeTextOf(cause);
+    if (cause instanceof UserFileError && reason === 'EFBIG') throw badFile(cause.message);
     throw badFile(`${path} cannot be ${done} (${reason})`);
   }
 }

@@ -148,7 +148,7 @@ t.test('an unknown security setting in the file stops the start', async (t) => {
 
 t.test('an empty or non-security unknown key does not stop the start', async (t) => {
   t.strictSame(await flagsOf('client-transport-security:\npeer-transport-security: {}'), {});
-  for (const text of ['peer-transport-security: {ca-file: }', 'scale: 1', 'a: &a {b: *a}']) {
+  for (const text of ['peer-transport-security: {ca-file: }', 'scale: 1', 'a: &a 1\nname: *a']) {
     t.match((await read(text)).warnings, [/^unknown key /], text);
   }
 });
