@@ -5,9 +5,7 @@
  */
 
 import { bytesToText, escapedByte } from './byte-text.ts';
-
-/** Control and bidirectional characters, Unicode's line separators, and invalid UTF-8. */
-const UNSAFE = /[\p{Cc}\p{Bidi_Control}\u2028\u2029\p{Cs}]/gu;
+import { UNPRINTABLE } from './shell-word.ts';
 
 const SHORT_ESCAPES: ReadonlyMap<string, string> = new Map([
   ['\x07', '\\a'],
@@ -24,7 +22,7 @@ const MESSAGE_LENGTH_MAX = 8_192;
 
 /** Escapes a name or another text that must stay on one line. */
 export function printable(text: string | Buffer): string {
-  return textOf(text).replaceAll(UNSAFE, escapeUnsafe);
+  return textOf(text).replaceAll(UNPRINTABLE, escapeUnsafe);
 }
 
 /** Returns an error or a warning as one printable line. A very long one loses its middle. */
@@ -37,7 +35,7 @@ export function messageLine(text: string): string {
 
 /** Like `printable`, but keeps tabs and line ends (LF or CRLF), as for a value or a message. */
 export function printableLines(text: string | Buffer): string {
-  return textOf(text).replaceAll(UNSAFE, (character, at: number, whole: string) => {
+  return textOf(text).replaceAll(UNPRINTABLE, (character, at: number, whole: string) => {
     const isLayout = character === '\n' || character === '\t' || whole.startsWith('\r\n', at);
     return isLayout ? character : escapeUnsafe(character);
   });

@@ -5,15 +5,12 @@ import { join } from 'node:path';
 import type { ClusterConfig, MemberRecord } from '../../include/node.ts';
 import { formatPoint } from '../backup/restore/point.ts';
 import { parseMemberUrl, servingAddressOf, shownUrls } from '../base/member-urls.ts';
-import { quoteShellWord } from '../base/shell-word.ts';
+import { type ShellWord, shellLine } from '../base/shell-word.ts';
 import { parseNodesConf } from '../node/peers/nodes-conf.ts';
 import { describeOutgrown } from '../server/bootstrap/outdated-list.ts';
 import { MEMBER_FILES } from '../server/bootstrap/replica-state.ts';
 import { type Caller, clusterText, endpointOf, type Home, type Source } from './facts.ts';
 import { isLearner } from './seats.ts';
-
-/** An argument, or a variable that the operator must set. */
-type Word = string | { readonly variable: string };
 
 /** A member to run a command for. Its home is undefined if the report does not know it. */
 export type Machine = { readonly record: MemberRecord; readonly home: Home | undefined };
@@ -28,18 +25,8 @@ export type Cluster = {
 /** The subdirectories of a data directory in which `kvorum etcd` keeps a member. */
 const ETCD_NAMES = ['member', 'kvorum', 'anchor'];
 
-/** Joins the words of a command, and quotes those that need it. */
-export function shellLine(words: readonly Word[]): string {
-  return words.map(quote).join(' ');
-}
-
-function quote(word: Word): string {
-  if (typeof word !== 'string') return `"\${${word.variable}:?}"`;
-  return quoteShellWord(word);
-}
-
 /** Returns a member's data directory, or a variable for it. */
-export function dataDirOf({ record, home }: Machine): Word {
+export function dataDirOf({ record, home }: Machine): ShellWord {
   return home?.dataDir ?? { variable: `DATA_DIR_${record.id}` };
 }
 
@@ -47,21 +34,21 @@ export function dataDirOf({ record, home }: Machine): Word {
 export function setAsideLine(machine: Machine, verb: 'mv' | 'cp -a', name: string): string {
   const names = [...MEMBER_FILES, ...(machine.home?.launcher === 'serve' ? [] : ETCD_NAMES)];
   const each = `for f in ${names.join(' ')}; do [ ! -e $f ] || ${verb} $f ${name} || exit; done`;
-  return `(cd ${quote(dataDirOf(machine))} && mkdir -m 700 ${name} && ${each})`;
+  return `(cd ${shellLine([dataDirOf(machine)])} && mkdir -m 700 ${name} && ${each})`;
 }
 
 /** Copies a set-aside copy back into the emptied directory that holds it. */
 export function copyBackLine({ location, home }: Source): string {
   const isWhole = join(location, '..') === home!.dataDir;
-  const target = quote(isWhole ? home!.dataDir : home!.nodeDir);
-  return `cp -a ${quote(location)}/* ${target}`;
+  const target = shellLine([isWhole ? home!.dataDir : home!.nodeDir]);
+  return `cp -a ${shellLine([location])}/* ${target}`;
 }
 
 /** Removes a marker from a member's directory: CONFLICT_NAME or FORCE_USED_NAME. */
 export function clearMarkerLine(machine: Machine, name: string): string {
   const { home } = machine;
-  const file = home ? quote(join(home.nodeDir, name)) : undefined;
-  return `rm -f ${file ?? `${quote(dataDirOf(machine))}/${name}`}`;
+  const file = home ? shellLine([join(home.nodeDir, name)]) : undefined;
+  return `rm -f ${file ?? `${shellLine([dataDirOf(machine)])}/${name}`}`;
 }
 
 /**
@@ -162,7 +149,7 @@ function nameOf({ id, name }: MemberRecord): string {
 /** Runs a client command with the caller's TLS and user flags. */
 export function clientLine(
   { clientFlags }: Caller,
-  words: readonly Word[],
+  words: readonly ShellWord[],
   endpoints: readonly string[],
 ): string {
   const target = endpoints.length === 0 ? [] : ['--endpoints', endpoints.join(), ...clientFlags];
@@ -190,7 +177,7 @@ export function writeConfLine(path: string, members: readonly MemberRecord[]): s
   const lines = members.map(({ id, address, port, clientPort }) =>
     [id, address, port, ...(clientPort ? [`client=${clientPort}`] : [])].join(' '),
   );
-  return `${shellLine(['printf', '%s\\n', ...lines])} > ${quote(path)}`;
+  return `${shellLine(['printf', '%s\\n', ...lines])} > ${shellLine([path])}`;
 }
 
 /**
@@ -205,14 +192,14 @@ export function restoreLines(
 ): string[] {
   const { kind, location, timeline, lastIndex: index, isEncrypted } = archive;
   const needsIdentity = isEncrypted && !caller.backupFlags.includes('--backup-identity-file');
-  const backupFlags: Word[] = [
+  const backupFlags: ShellWord[] = [
     ...['--point', formatPoint(timeline, { index }), ...caller.backupFlags],
     ...(needsIdentity ? ['--backup-identity-file', { variable: 'IDENTITY_FILE' }] : []),
   ];
   const from = ['kvorum', kind, 'restore', location, ...(kind === 'backup' ? backupFlags : [])];
   // Any other restore skips revisions by itself. This one would pass for a migration.
   const bump = archive.isFromEtcd ? ['--bump-revision', '1000000000', '--mark-compacted'] : [];
-  const restore = (flags: readonly string[], target: Word): string =>
+  const restore = (flags: readonly string[], target: ShellWord): string =>
     shellLine([...from, ...flags, '--data-dir', target, ...bump]);
   if (machine === undefined) return [restore([], { variable: 'DATA_DIR' })];
   const { record, home } = machine;
@@ -222,6 +209,7 @@ export function restoreLines(
       : ['--id', String(record.id), '--conf', caller.conf!.path];
   if (home === undefined) return [restore(flags, dataDirOf(machine))];
   const draft = join(home.dataDir, 'restored');
-  const moved = `mv ${quote(draft)}/* ${quote(home.dataDir)} && rmdir ${quote(draft)}`;
+  const source = shellLine([draft]);
+  const moved = `mv ${source}/* ${shellLine([home.dataDir])} && rmdir ${source}`;
   return [restore(flags, draft), moved];
 }

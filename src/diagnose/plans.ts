@@ -5,6 +5,7 @@
 
 import type { MemberRecord } from '../../include/node.ts';
 import { placementOf } from '../base/placement.ts';
+import { shellLine } from '../base/shell-word.ts';
 import { parseNodesConf } from '../node/peers/nodes-conf.ts';
 import { rosterOfNodes } from '../node/peers/roster.ts';
 import { forceObstacleOf } from '../node/start/force-checks.ts';
@@ -18,7 +19,6 @@ import {
   placementFlags,
   restoreLines,
   setAsideLine,
-  shellLine,
   startLine,
   writeConfLine,
 } from './command-lines.ts';

@@ -7,7 +7,7 @@ import type { ArgumentsCamelCase, InferredOptionTypes } from 'yargs';
 import { ErrorCode } from '../../../include/rpc.ts';
 import { createSystemClock } from '../../base/clock.ts';
 import { hasCode } from '../../base/errors.ts';
-import { quoteShellWord } from '../../base/shell-word.ts';
+import { shellLine } from '../../base/shell-word.ts';
 import { cannotFollow, MigrationError, WAY_BACK } from '../../migration/errors.ts';
 import type { EtcdOptions } from '../../migration/etcd-channel.ts';
 import type { Clusters, Outcome } from '../../migration/runner.ts';
@@ -231,7 +231,7 @@ function abortCommandOf(argv: Argv): string {
     const value = String(argv[name]);
     return `--${name}=${name.endsWith('user') ? value.split(':')[0] : value}`;
   });
-  return `kvorum migrate --abort ${words.map(quoteShellWord).join(' ')}`;
+  return shellLine(['kvorum', 'migrate', '--abort', ...words]);
 }
 
 /** Reads the connection options for etcd. kvorum's credentials are never sent to etcd. */

@@ -6,6 +6,7 @@
 import type { InferredOptionTypes } from 'yargs';
 import type { Client } from '../../../include/client.ts';
 import { MetricKind } from '../../../include/metrics.ts';
+import { shellLine } from '../../base/shell-word.ts';
 import { rejectPositionals } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { type CommandContext, openInvocation } from '../line/context.ts';
@@ -153,12 +154,16 @@ async function withTemporaryPrefix<T>(
   context: CommandContext,
   client: Client,
   prefix: string,
-  argv: Pick<CheckArguments, 'auto-compact' | 'auto-defrag'>,
+  argv: Pick<CheckArguments, 'auto-compact' | 'auto-defrag'> & { readonly endpoints?: unknown },
   run: (signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
   const { count } = await client.range(prefix, { prefix: true, countOnly: true });
   if (count > 0) {
-    const remedy = `Delete with kvorum del --prefix ${prefix} first`;
+    // Without the endpoints, the command would delete the keys of the default cluster.
+    const target = argv.endpoints === undefined ? [] : ['--endpoints', String(argv.endpoints)];
+    const key = prefix.startsWith('-') ? ['--', prefix] : [prefix];
+    const command = shellLine(['kvorum', 'del', ...target, '--prefix', ...key]);
+    const remedy = `Delete with ${command} first`;
     throw new CommandError(ExitCode.Error, `prefix "${prefix}" has keys. ${remedy}`);
   }
   return withInterruptCleanup(context, async (signal) => {

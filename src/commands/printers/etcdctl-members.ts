@@ -2,8 +2,8 @@
 
 import type { Member, MembersReply } from '../../../include/client.ts';
 import { MemberGoal, type NodeId } from '../../../include/node.ts';
-import { goQuote } from '../../base/go-quote.ts';
 import { shownUrls } from '../../base/member-urls.ts';
+import { variableLine } from '../../base/shell-word.ts';
 import { memberIdOf } from '../../gateway/calls/member-id.ts';
 import {
   hexId,
@@ -84,7 +84,7 @@ function printVariables(output: Output, variables: Readonly<Record<string, strin
   output('\n');
   const all = { ...variables, ETCD_INITIAL_CLUSTER_STATE: 'existing' };
   for (const [name, value] of Object.entries(all)) {
-    output(`${name}=${goQuote(Buffer.from(value))}\n`);
+    output(`${variableLine(name, value)}\n`);
   }
 }
 

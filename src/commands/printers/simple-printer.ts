@@ -11,6 +11,7 @@ import { listAlarms } from '../../base/alarms.ts';
 import { formatByteSize } from '../../base/byte-size.ts';
 import { formatGoDuration } from '../../base/go-duration.ts';
 import { goQuote, hexString } from '../../base/go-quote.ts';
+import { variableLine } from '../../base/shell-word.ts';
 import { formatEndpoint } from '../../client/routing/endpoint.ts';
 import { CLIENT_FORMS } from './client-printer.ts';
 import {
@@ -140,10 +141,10 @@ export function pairLines(pair: KeyValue | undefined, style: PairStyle): Text {
 function startLines(member: Member, name: string | undefined, members: readonly Member[]): Text {
   const started = members.filter((other) => other.name !== '');
   const join = started.map(({ address, port }) => formatEndpoint(address, port)).join();
-  return [
-    '\n',
-    name ? `KVORUM_NAME="${name}"\n` : [],
-    `KVORUM_JOIN="${join}"\n`,
-    `KVORUM_LISTEN="${formatEndpoint(member.address, member.port)}"\n`,
+  const lines = [
+    ...(name ? [variableLine('KVORUM_NAME', name)] : []),
+    variableLine('KVORUM_JOIN', join),
+    variableLine('KVORUM_LISTEN', formatEndpoint(member.address, member.port)),
   ];
+  return `\n${lines.join('\n')}\n`;
 }

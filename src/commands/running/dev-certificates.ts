@@ -19,8 +19,8 @@ const CLIENT = 'client';
 /** TLS flags for the development nodes and for their clients. */
 export type DevCertificates = {
   readonly flags: Readonly<Record<string, string>>;
-  /** Flags for a client, each preceded by a space. */
-  readonly clientFlags: string;
+  /** Flags for a client. */
+  readonly clientFlags: readonly string[];
 };
 
 /**
@@ -45,11 +45,11 @@ export async function createDevCertificates(
   const issueOptions = { dir, force: true, validity: { nowMs, days: CERTIFICATE_DAYS } };
   const hosts = nodes.map(({ address }) => address).join();
   await issueCertificates(silent, { ...issueOptions, server: NODES, hosts });
-  const clientFlags = ` --cacert ${certificatePath(dir, AUTHORITY)}`;
+  const clientFlags = ['--cacert', certificatePath(dir, AUTHORITY)];
   if (!settings.get('client-cert-auth')) return { flags, clientFlags };
   await issueCertificates(silent, { ...issueOptions, client: CLIENT });
-  const certFlags = ` --cert ${certificatePath(dir, CLIENT)} --key ${keyPath(dir, CLIENT)}`;
-  return { flags, clientFlags: `${clientFlags}${certFlags}` };
+  const certFlags = ['--cert', certificatePath(dir, CLIENT), '--key', keyPath(dir, CLIENT)];
+  return { flags, clientFlags: [...clientFlags, ...certFlags] };
 }
 
 /** Returns the nodes' TLS flags without creating their files. @throws CommandError */

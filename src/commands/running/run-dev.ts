@@ -1,6 +1,7 @@
 /** Runs the cluster of `kvorum dev`, and tells the user what to try first. */
 
 import { ENDPOINT_DEFAULT } from '../../../include/client.ts';
+import { shellLine } from '../../base/shell-word.ts';
 import { connectAsMember } from '../../server/bootstrap/member-client.ts';
 import { runDevCluster } from '../../server/dev/dev-cluster.ts';
 import type { DevConfig } from '../../server/dev/dev-messages.ts';
@@ -12,12 +13,12 @@ import { isTtyStream, type Terminal } from '../terminal/terminal.ts';
 /**
  * Runs all nodes until a signal stops them or all have exited.
  *
- * @param clientFlags the TLS flags that a client needs, each preceded by a space
+ * @param clientFlags the TLS flags that a client needs
  */
 export function runDev(
   settings: ServerSettings,
   terminal: Terminal,
-  clientFlags = '',
+  clientFlags: readonly string[] = [],
 ): Promise<void> {
   return runDevCluster(readDevConfigs(settings, terminal), {
     onNotice: terminal.writeError,
@@ -28,7 +29,7 @@ export function runDev(
 /** On a TTY, prints a first command to try once all nodes know a leader. */
 async function printNextStep(
   running: readonly DevConfig[],
-  clientFlags: string,
+  clientFlags: readonly string[],
   { errorOutput, writeError }: Terminal,
   stopping: AbortSignal,
 ): Promise<void> {
@@ -45,8 +46,8 @@ async function printNextStep(
   // `make run` runs from source, and builds the binary as the client.
   const program = process.argv[1]?.endsWith('.ts') ? 'target/kvorum' : 'kvorum';
   const endpoint = ownEndpoint(first);
-  const flag = endpoint === ENDPOINT_DEFAULT ? '' : ` --endpoints ${endpoint}`;
-  const next = `${program}${flag}${clientFlags} put a 10`;
+  const flag = endpoint === ENDPOINT_DEFAULT ? [] : ['--endpoints', endpoint];
+  const next = shellLine([program, ...flag, ...clientFlags, 'put', 'a', '10']);
   writeError(`${raftPageLine(first)}Ready. In another terminal: ${next}\n`);
 }
 

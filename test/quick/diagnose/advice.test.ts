@@ -4,9 +4,9 @@ import { execFileSync } from 'node:child_process';
 import t from 'tap';
 import { type Configuration, ConflictKind, MemberGoal } from '../../../include/node.ts';
 import { createRandom } from '../../../src/base/random.ts';
+import { shellLine } from '../../../src/base/shell-word.ts';
 import { formatReport } from '../../../src/commands/maintenance/diagnose/format-report.ts';
 import { type Advice, diagnose } from '../../../src/diagnose/advice.ts';
-import { shellLine } from '../../../src/diagnose/command-lines.ts';
 import { BLANK_SOURCE, type Caller, type Source } from '../../../src/diagnose/facts.ts';
 import { WAITS } from '../../../src/node/standing/waits.ts';
 

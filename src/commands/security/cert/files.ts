@@ -23,6 +23,8 @@ import {
 } from '../../../../include/certificates.ts';
 import { codeTextOf } from '../../../base/errors.ts';
 import { normalizePem } from '../../../base/pem.ts';
+import { messageLine } from '../../../base/printable.ts';
+import { shellLine } from '../../../base/shell-word.ts';
 import { readUserBytes, UserFileError } from '../../../base/user-file.ts';
 import {
   daysLeft,
@@ -84,7 +86,8 @@ export function readPair(directory: string, name: string): CertificatePair {
 /** Reads the CA, which may have expired, and checks its key. @throws CommandError */
 export function readAuthority(directory: string): CertificatePair {
   if (!certificateExists(directory, AUTHORITY)) {
-    const remedy = `create one with \`kvorum cert init --dir ${directory}\``;
+    const command = shellLine(['kvorum', 'cert', 'init', '--dir', directory]);
+    const remedy = `create one with \`${command}\``;
     throw badFile(`${directory} has no CA (ca.crt and ca.key): ${remedy}`);
   }
   const pair = readPair(directory, AUTHORITY);
@@ -104,10 +107,11 @@ export function checkAuthorityExpiry(
   if (daysLeft(facts, nowMs) >= CERTIFICATE_WARNING_DAYS) return;
   const path = certificatePath(directory, AUTHORITY);
   const date = new Date(facts.endsAtMs).toISOString().slice(0, 10);
-  const remedy = `run \`kvorum cert renew ca --dir ${directory}\`, and distribute the new ca.crt`;
+  const command = shellLine(['kvorum', 'cert', 'renew', 'ca', '--dir', directory]);
+  const remedy = `run \`${command}\`, and distribute the new ca.crt`;
   if (facts.endsAtMs <= nowMs) throw badFile(`${path} expired on ${date}: ${remedy}`);
   terminal.writeError(
-    `Warning: ${path} expires on ${date}, and no certificate outlasts it: ${remedy}\n`,
+    messageLine(`Warning: ${path} expires on ${date}, and no certificate outlasts it: ${remedy}`),
   );
 }
 
