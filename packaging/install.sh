@@ -24,7 +24,10 @@ put "$here/monitoring/alerts.yaml" "$share/kvorum/alerts.yaml"
 put "$here/monitoring/dashboard.json" "$share/kvorum/dashboard.json"
 unit=$destdir$prefix/lib/systemd/system/kvorum@.service
 put "$here/kvorum@.service" "$unit"
-sed -i "s|@PREFIX@|$prefix|" "$unit"
+# systemd splits a command at spaces and expands %. The second sed escapes for the third.
+program=$(printf '%s\n' "$prefix/bin/kvorum" |
+  sed 's/["\\]/\\&/g; s/%/%%/g; /[^[:alnum:]_./-]/s/.*/"&"/' | sed 's/[&|\\]/\\&/g')
+sed -i "s|@PREFIX@/bin/kvorum|$program|" "$unit"
 
 completion() {
   install -d "$(dirname "$2")"

@@ -1,6 +1,8 @@
 /** Printed commands and variables, as a shell reads them. */
 
 import { execFileSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import t from 'tap';
 import { bytesToText } from '../../../src/base/byte-text.ts';
 import { printable } from '../../../src/base/printable.ts';
@@ -28,4 +30,17 @@ t.test('a shell reads exactly the words and the values that were printed', async
 
 t.test('an ordinary variable is printed as etcdctl prints it', async (t) => {
   t.equal(variableLine('ETCD_NAME', 'a=http://[::1]:2380'), 'ETCD_NAME="a=http://[::1]:2380"');
+});
+
+t.test('the installed systemd unit quotes the path of the program', async (t) => {
+  const home = t.testdir();
+  const script = join(import.meta.dirname, '../../../packaging/install.sh');
+  for (const [prefix, program] of [
+    ['/usr', '/usr/bin/kvorum'],
+    ['/R&D 5%|', '"/R&D 5%%|/bin/kvorum"'],
+  ] as const) {
+    execFileSync(script, ['/usr/bin/true', home, prefix]);
+    const unit = readFileSync(join(home, prefix, 'lib/systemd/system/kvorum@.service'), 'utf8');
+    t.match(unit, `\nExecStart=${program} serve --id %i\n`);
+  }
 });
