@@ -143,9 +143,9 @@ function fileName(flag: 'client' | 'server', name: string): string {
   return rejectArguments(`--${flag} "${name}": ${expected}`);
 }
 
-/** Normalises a host for a certificate: lower case, no trailing dot, canonical IPv6. */
+/** Normalises a host for a certificate: lower case, no trailing dot, canonical IPv6, no zone. */
 function normalizeHost(host: string): string {
-  if (isIP(host) === 6) return new URL(`http://[${host}]`).hostname.slice(1, -1);
+  if (isIP(host) === 6) return new URL(`http://[${host.split('%')[0]}]`).hostname.slice(1, -1);
   return host.replace(/\.$/, '').toLowerCase();
 }
 

@@ -22,6 +22,13 @@ t.test('a hint quotes a path', async (t) => {
   t.match(err, "`kvorum cert init --dir 'no certs'`");
 });
 
+t.test("a CA's name and a server's hosts reach the certificate as they are", async (t) => {
+  const dir = ['--dir', t.testdir()];
+  t.match((await run(['cert', 'init', ...dir, '--name', 'a "b", O=#c'])).out, ': a "b", O=#c,');
+  const issued = await run(['cert', 'issue', ...dir, '--server', 's', '--hosts', 'fe80::1%eth0']);
+  t.match(issued.out, ', fe80::1, valid until');
+});
+
 t.test('the variables of member add quote the name', async (t) => {
   const line = ['member', 'add', '$(id)', '--learner', '--peer-urls', 'http://127.0.0.1:1'];
   t.match((await run(line)).out, /_NAME='\$\(id\)'\n/);
