@@ -34,11 +34,6 @@ export class Passwords {
   readonly #waiting: Map<number, PendingJob> = new Map();
   #idleTimer: NodeJS.Timeout | undefined;
 
-  /** Number of pending jobs. */
-  get waitingCount(): number {
-    return this.#waiting.size;
-  }
-
   /**
    * Returns the bcrypt hash of a password.
    *

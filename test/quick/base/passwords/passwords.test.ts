@@ -57,7 +57,6 @@ t.test('the thread lowers its priority only under sustained load', async (t) => 
 t.test('closing rejects pending jobs', async (t) => {
   const passwords = new Passwords();
   const asked = passwords.hash('x', 14);
-  t.equal(passwords.waitingCount, 1);
   const told = t.rejects(asked, { code: ErrorCode.Stopped });
   await passwords.close();
   await told;
