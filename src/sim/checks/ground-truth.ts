@@ -6,6 +6,7 @@
 
 import { EventKind, type WatchEvent } from '../../../include/kvstore.ts';
 import type { NodeId } from '../../../include/node.ts';
+import { countBefore } from '../../base/bisect.ts';
 import { must } from '../world/violation.ts';
 import { V2GroundTruth } from './v2-ground-truth.ts';
 
@@ -101,15 +102,9 @@ export class GroundTruth {
   /** Returns a key's state at a revision, or undefined if the key did not exist. */
   pairAt(key: string, revision: number): Pair | undefined {
     const ofKey = this.#keys.get(key) ?? [];
-    let low = 0;
-    let high = ofKey.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (ofKey[middle]!.number <= revision) low = middle + 1;
-      else high = middle;
-    }
+    const count = countBefore(ofKey, revision, ({ number }, last) => number <= last);
     // If a revision changes a key several times, the last change wins.
-    return ofKey[low - 1]?.changes.findLast((change) => change.key === key)?.pair;
+    return ofKey[count - 1]?.changes.findLast((change) => change.key === key)?.pair;
   }
 }
 

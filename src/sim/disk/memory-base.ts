@@ -17,6 +17,7 @@ import {
   type Table,
   type TableSize,
 } from '../../../include/kvstore.ts';
+import { countBefore } from '../../base/bisect.ts';
 import { CorruptionTracker, checksumOf } from '../../kvstore/lmdb/checksum.ts';
 import type { MapBase } from '../../kvstore/map/base.ts';
 import { createLayeredMap } from '../../kvstore/map/layered-map.ts';
@@ -381,13 +382,5 @@ class MemoryCursor implements PairCursor {
 
 /** Returns the index of the first key that is greater than or equal to `key`. */
 function slotOf(keys: readonly string[], key: Buffer): number {
-  const text = key.toString('latin1');
-  let low = 0;
-  let high = keys.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (keys[middle]! < text) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return countBefore(keys, key.toString('latin1'), (each, text) => each < text);
 }
