@@ -13,6 +13,7 @@ import { BackupError } from '../../../include/backup.ts';
 import { codeOf } from '../../base/errors.ts';
 import { reportStartProgress } from '../../base/start-progress.ts';
 import { syncDirectoryNow } from '../../base/sync-directory.ts';
+import { makeDirectory } from '../../node/start/directory-files.ts';
 import { type Body, type Listed, missingFile, reasonOf, type Target } from './target.ts';
 
 /** Bytes read or written at once. Other work of the thread runs in between. */
@@ -30,7 +31,7 @@ export class DirectoryTarget implements Target {
     const path = join(this.url, name);
     const draft = `${path}.${randomUUID()}.part`;
     try {
-      createDirectory(dirname(path));
+      makeDirectory(dirname(path));
       const file = fs.openSync(draft, 'wx', 0o600);
       try {
         for (let offset = 0; offset < body.sizeBytes; offset += PIECE_BYTES) {
@@ -112,13 +113,4 @@ export class DirectoryTarget implements Target {
 
 function isAbsent(cause: unknown): boolean {
   return codeOf(cause) === 'ENOENT';
-}
-
-/** Creates a directory and its parents, and makes their entries durable. */
-function createDirectory(path: string): void {
-  const first = fs.mkdirSync(path, { recursive: true, mode: 0o700 });
-  if (first === undefined) return;
-  for (let each = path; each.length >= first.length; each = dirname(each)) {
-    syncDirectoryNow(dirname(each));
-  }
 }
