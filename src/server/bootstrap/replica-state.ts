@@ -5,8 +5,7 @@
  *   removed   its member was removed; the data stays until the replica is a member again
  *
  * While that data is being moved aside, a second line names the target: `moving set-aside-TIME`.
- *
- * `member` follows a format line. `removed` has none, which also means format 1.
+ * A format line comes first (versioned-file.ts).
  */
 
 import { existsSync, renameSync, rmSync } from 'node:fs';
@@ -63,8 +62,7 @@ export function writeReplicaState(dataDir: string, state: ReplicaState): void {
   } catch (cause) {
     throw unusableFault(dataDir, cause);
   }
-  const header = state === 'member' ? formatLine(FILE) : '';
-  writeFileAtomically(dataDir, FILE.name, `${header}${state}\n`);
+  writeFileAtomically(dataDir, FILE.name, `${formatLine(FILE)}${state}\n`);
 }
 
 /** Records the removal if that is why the node stopped or did not start. @throws NodeFault */
@@ -99,7 +97,7 @@ export async function resetReplica(dataDir: string): Promise<string | undefined>
 function moveMemberAside(dataDir: string): string {
   const begun = REMOVED_PATTERN.exec(readVersionedFile(dataDir, FILE) ?? '')?.[1];
   const name = begun ?? asideName(createSystemClock().wallMs());
-  writeFileAtomically(dataDir, FILE.name, `removed\nmoving ${name}\n`);
+  writeFileAtomically(dataDir, FILE.name, `${formatLine(FILE)}removed\nmoving ${name}\n`);
   const target = join(dataDir, name);
   makeDirectory(target);
   for (const file of MEMBER_FILES) {
