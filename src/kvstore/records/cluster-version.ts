@@ -6,17 +6,15 @@
  * The downgrade marker exists while the cluster is being downgraded. Only the leader acts on it. It
  * must not affect how entries are applied, because snapshots omit it.
  *
- * The marker's key is `version-held`, or `downgrade` for a target without incarnations.
+ * The marker's key is `version-held`, or `downgrade` in old data of a downgrade to 0.2 or earlier.
  */
 
 import { type ByteMap, Table } from '../../../include/kvstore.ts';
 import { PROTOCOL_VERSION_MIN } from '../../../include/rpc.ts';
-import { DATA_VERSIONS } from './replay-rules.ts';
 
 const VERSION_KEY = Buffer.from('version');
-const DOWNGRADE_KEY = Buffer.from('downgrade');
 const VERSION_HELD_KEY = Buffer.from('version-held');
-const MARKER_KEYS = [DOWNGRADE_KEY, VERSION_HELD_KEY];
+const MARKER_KEYS = [Buffer.from('downgrade'), VERSION_HELD_KEY];
 
 /** Reads the cluster version from a map. */
 export function loadClusterVersion(map: ByteMap): number {
@@ -41,12 +39,11 @@ export function loadDowngrade(map: ByteMap): boolean {
   return MARKER_KEYS.some((key) => map.get(Table.Meta, key) !== undefined);
 }
 
-/** Sets or clears the downgrade marker, for the cluster version that the map holds. */
+/** Sets or clears the downgrade marker. */
 export function saveDowngrade(map: ByteMap, isDowngrading: boolean): void {
-  const used =
-    loadClusterVersion(map) >= DATA_VERSIONS.incarnations ? VERSION_HELD_KEY : DOWNGRADE_KEY;
   for (const key of MARKER_KEYS) {
-    if (isDowngrading && key === used) map.put(Table.Meta, Buffer.from(key), Buffer.of(1));
+    if (isDowngrading && key === VERSION_HELD_KEY)
+      map.put(Table.Meta, Buffer.from(key), Buffer.of(1));
     else map.delete(Table.Meta, Buffer.from(key));
   }
 }
