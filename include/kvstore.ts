@@ -336,8 +336,6 @@ export type Store = {
    * @param bytesMax maximum bytes of keys and values; a larger result fails with ReplyTooLarge
    */
   readonly range: (request: RangeRequest, bytesMax?: number) => RangeResult | ErrorCode;
-  /** Runs a read-only transaction: all its operations, including nested ones, are ranges. */
-  readonly readTxn: (request: TxnRequest, bytesMax?: number) => TxnResult | ErrorCode;
   /**
    * Like `range`, but does only one event-loop iteration's worth of work. If more remains, returns
    * a LongRead for the caller to continue.
@@ -351,7 +349,10 @@ export type Store = {
     parts?: readonly KeySpan[],
     sink?: PairSink,
   ) => RangeResult | ErrorCode | LongRead<RangeResult>;
-  /** Like `readTxn`, but returns a LongRead if it needs more than one event-loop iteration. */
+  /**
+   * Runs a read-only transaction: all its operations, including nested ones, are ranges. Returns a
+   * LongRead if it needs more than one event-loop iteration.
+   */
   readonly beginReadTxn: (
     request: TxnRequest,
     bytesMax?: number,

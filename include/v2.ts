@@ -238,13 +238,11 @@ export type V2Tree = {
    */
   readonly expire: (request: V2ExpireRequest) => void;
   /**
-   * Reads a path synchronously.
+   * Reads a path, in steps if it is large.
    * @param clockMs the current time (see V2Time)
    * @returns ReplyTooLarge beyond V2_RESPONSE_NODES_MAX or V2_RESPONSE_BYTES_MAX, or beyond the
    *   member's response limits (MemoryBudget); DataLoss
    */
-  readonly read: (request: V2ReadRequest, clockMs: number) => V2Response | ErrorCode;
-  /** Like `read`, in steps. */
   readonly beginRead: (
     request: V2ReadRequest,
     clockMs: number,

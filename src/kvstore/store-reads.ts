@@ -28,8 +28,6 @@ const NO_LIMIT = Number.POSITIVE_INFINITY;
 export function createReads(state: () => StoreState) {
   return {
     range: (request, bytesMax = NO_LIMIT) => guardRead(() => range(state(), request, bytesMax)),
-    readTxn: (request, bytesMax = NO_LIMIT) =>
-      guardRead(() => runAll(state(), (pace) => readTxn(pace, request, bytesMax))),
     beginRange: (request, bytesMax = NO_LIMIT, parts = undefined, sink = undefined) =>
       beginLongRead(() => beginRange(state, request, bytesMax, parts, sink)),
     beginReadTxn: (request, bytesMax = NO_LIMIT) =>

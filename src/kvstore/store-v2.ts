@@ -3,12 +3,10 @@
 import type { V2Tree } from '../../include/kvstore.ts';
 import { assert } from '../base/assert.ts';
 import { guardRead } from './halt-on-corruption.ts';
-import { runAll } from './reads/steps.ts';
 import type { StoreAccess } from './state/store-state.ts';
 import { findNode, nextExpiring } from './state/v2-table.ts';
 import { expireTree, writeTree } from './v2/change-tree.ts';
 import { type NotifyChange, removalStep, type TreeContext } from './v2/remove-nodes.ts';
-import { readTree } from './v2/tree.ts';
 import { V2Waits } from './v2/waits.ts';
 import { V2Reads } from './v2-reads.ts';
 
@@ -39,8 +37,6 @@ export function createV2({ state, change, entry }: StoreAccess): StoreV2 {
     write: entry((_state, request) => writeTree(settled(), request)),
     expire: entry((_state, request) => expireTree(settled(), request)),
     prepare: () => reads.advance(),
-    read: (request, clockMs) =>
-      guardRead(() => runAll(settled().state, (budget) => readTree(budget, request, clockMs))),
     beginRead: (request, clockMs) => reads.begin(request, clockMs),
     wait: (request, waiter) => guardRead(() => waits.add(request, waiter)),
     endWait: (waiter) => waits.remove(waiter),

@@ -28,7 +28,7 @@ async function openTree(count: number): Promise<Store> {
 
 t.test('a write waits, in steps, for the one listing in progress', async (t) => {
   const store = await openTree(90);
-  const before = store.v2.read(treeGet(), 0);
+  const before = finishRead(store.v2.beginRead(treeGet(), 0));
   const [first, second] = [store.v2.beginRead(treeGet(), 0), store.v2.beginRead(treeGet(), 0)];
   const body = treePut('/d/c/d/new', 'v');
   let steps = 0;
@@ -36,7 +36,7 @@ t.test('a write waits, in steps, for the one listing in progress', async (t) => 
   t.ok(steps >= 5 && steps <= 12, `${steps} steps`);
   write(store, body);
   t.strictSame(finishRead(first), before);
-  t.strictSame(finishRead(second), store.v2.read(treeGet(), 0));
+  t.strictSame(finishRead(second), finishRead(store.v2.beginRead(treeGet(), 0)));
 });
 
 t.test('a listing waits for a removal, and starts again after a snapshot', async (t) => {
@@ -46,9 +46,9 @@ t.test('a listing waits for a removal, and starts again after a snapshot', async
   write(store, treeDelete('/d/a', { isRecursive: true }));
   t.ok(store.v2.isRemoving() && isLongRead(waiting) && waiting.step() === undefined);
   while (store.deletions.step());
-  t.strictSame(finishRead(waiting), store.v2.read(treeGet(), 0));
+  t.strictSame(finishRead(waiting), finishRead(store.v2.beginRead(treeGet(), 0)));
 
   const [begun] = begin();
   await installSnapshotOf(await openTree(120), store);
-  t.strictSame(finishRead(begun), store.v2.read(treeGet(), 0));
+  t.strictSame(finishRead(begun), finishRead(store.v2.beginRead(treeGet(), 0)));
 });

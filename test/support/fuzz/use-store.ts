@@ -1,7 +1,7 @@
 /** Runs each kind of request once against a store that was built from external input. */
 
 import type { Store, WatchSink } from '../../../include/kvstore.ts';
-import { isLongRead } from '../kvstore/entries.ts';
+import { finishRead, isLongRead } from '../kvstore/entries.ts';
 import { deleteOf, putOf, rangeOf } from '../kvstore/store-requests.ts';
 import { timeAt, treeDelete, treeGet, treePut } from '../kvstore/v2/tree-requests.ts';
 import { watchOf } from '../kvstore/watch/watch-requests.ts';
@@ -52,7 +52,7 @@ function look(store: Store): void {
 
 function lookAtTree({ v2 }: Store): void {
   const { clockMs } = v2.time();
-  v2.read(treeGet('/'), clockMs);
+  finishRead(v2.beginRead(treeGet('/'), clockMs));
   for (const fromIndex of [1, v2.index()]) {
     v2.wait({ path: '/', isRecursive: true, fromIndex, eventsMax: ASKED_MAX }, undefined);
   }

@@ -19,6 +19,7 @@ import { SortedKeys } from '../../../../src/kvstore/state/sorted-keys.ts';
 import { withFixedPrincipal } from '../../../../src/node/respond/responder.ts';
 import { PacedClient } from '../../../support/conformance/paced-client.ts';
 import { startInProcess } from '../../../support/gateway/in-process.ts';
+import { finishRead } from '../../../support/kvstore/entries.ts';
 import { clientOf } from '../../../support/node/admit/auth-fixture.ts';
 import { until } from '../../../support/wait.ts';
 
@@ -65,7 +66,7 @@ t.test('a response in pages equals the whole one, in protobuf and in JSON', asyn
   await check(
     KVService.Txn,
     txn,
-    (header) => txnResponse(header, store.readTxn(txnRequest(txn, 128))),
+    (header) => txnResponse(header, finishRead(store.beginReadTxn(txnRequest(txn, 128)))),
     'txn',
   );
 

@@ -126,7 +126,7 @@ t.test('a read-only transaction sees one revision in all its ranges', async (t) 
     account(store);
   }
   const request = txnOf([], [rangeOp('k', 'l', { limit: 20 }), rangeOp('k', 'l')]);
-  const expected = store.readTxn(request);
+  const expected = finishRead(store.beginReadTxn(request));
   if (typeof expected === 'number') throw new Error('the transaction was rejected');
   const begun = store.beginReadTxn(request);
   if (!isLongRead(begun)) throw new Error('the transaction was read in one step');

@@ -14,7 +14,7 @@ import { ErrorCode } from '../../../../include/rpc.ts';
 import { STORE_LIMITS, type StoreLimits } from '../../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../../src/kvstore/store.ts';
 import { createMemoryLocation } from '../../../../src/sim/disk/memory-base.ts';
-import { account } from '../../../support/kvstore/entries.ts';
+import { account, finishRead } from '../../../support/kvstore/entries.ts';
 import { timeAt, treeGet, treePut } from '../../../support/kvstore/v2/tree-requests.ts';
 
 const MIB = 'm'.repeat(1024 * 1024);
@@ -70,10 +70,10 @@ t.test('reading a directory that exceeds the response size limit is rejected', a
   const { store, write } = await open();
   const fitting = Math.floor(V2_RESPONSE_BYTES_MAX / (MIB.length + 100));
   for (let count = 0; count < fitting; count += 1) write(treePut(`/d/${count}`, MIB));
-  t.match(store.v2.read(treeGet('/d'), 0), { refusal: undefined });
+  t.match(finishRead(store.v2.beginRead(treeGet('/d'), 0)), { refusal: undefined });
   write(treePut('/d/more', MIB));
-  t.equal(store.v2.read(treeGet('/d'), 0), ErrorCode.ReplyTooLarge);
-  t.match(store.v2.read(treeGet('/', false), 0), { refusal: undefined });
+  t.equal(finishRead(store.v2.beginRead(treeGet('/d'), 0)), ErrorCode.ReplyTooLarge);
+  t.match(finishRead(store.v2.beginRead(treeGet('/', false), 0)), { refusal: undefined });
 
   const request = { path: '/d', isRecursive: true, fromIndex: 1, eventsMax: 100 };
   const answer = store.v2.wait(request, undefined);
@@ -89,8 +89,8 @@ t.test('a response is limited to V2_ANSWER_NODES_MAX nodes, however small', asyn
   for (let count = 0; count < V2_RESPONSE_NODES_MAX; count += 1) {
     write(treePut(`/${count % 1_000}/${count}`));
   }
-  t.equal(store.v2.read(treeGet(), 0), ErrorCode.ReplyTooLarge);
-  t.match(store.v2.read(treeGet('/', false), 0), { refusal: undefined });
+  t.equal(finishRead(store.v2.beginRead(treeGet(), 0)), ErrorCode.ReplyTooLarge);
+  t.match(finishRead(store.v2.beginRead(treeGet('/', false), 0)), { refusal: undefined });
 });
 
 t.test('one entry expires V2_EXPIRE_NODES_MAX nodes, and the next expires the rest', async (t) => {
@@ -123,9 +123,9 @@ t.test("responses stay within the member's memory limits", async (t) => {
   for (const limits of [{ responseBytesMax: 2_500 }, { responsePairsMax: 2 }]) {
     const { store, write } = await open(limits);
     for (const path of ['/a', '/b']) write(treePut(path, 'x'.repeat(1_000)));
-    t.type(store.v2.read(treeGet(), 0), 'object');
+    t.type(finishRead(store.v2.beginRead(treeGet(), 0)), 'object');
     write(treePut('/c', 'x'.repeat(1_000)));
-    t.equal(store.v2.read(treeGet(), 0), ErrorCode.ReplyTooLarge);
+    t.equal(finishRead(store.v2.beginRead(treeGet(), 0)), ErrorCode.ReplyTooLarge);
     const request = { path: '/', isRecursive: true, fromIndex: 1, eventsMax: 9 };
     const answer = store.v2.wait(request, undefined);
     t.equal(

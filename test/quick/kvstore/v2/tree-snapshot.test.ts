@@ -9,7 +9,7 @@ import { STORE_LIMITS } from '../../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../../src/kvstore/store.ts';
 import { eventText, nodeText } from '../../../../src/sim/checks/tree-model.ts';
 import { createMemoryLocation } from '../../../../src/sim/disk/memory-base.ts';
-import { CONFIGURATION, chunksOf, entry } from '../../../support/kvstore/entries.ts';
+import { CONFIGURATION, chunksOf, entry, finishRead } from '../../../support/kvstore/entries.ts';
 import { putOf } from '../../../support/kvstore/store-requests.ts';
 import { timeAt, treeDelete, treeGet, treePut } from '../../../support/kvstore/v2/tree-requests.ts';
 
@@ -24,7 +24,7 @@ async function createSource(): Promise<Store> {
 
 /** Returns the whole tree as text. */
 function show({ v2 }: Store): string[] {
-  const answer = v2.read(treeGet(), 0);
+  const answer = finishRead(v2.beginRead(treeGet(), 0));
   if (typeof answer === 'number') throw new Error(`error ${answer}`);
   return (answer.events[0]?.node.nodes ?? []).flatMap((node) =>
     [node, ...(node.nodes ?? [])].map(nodeText),

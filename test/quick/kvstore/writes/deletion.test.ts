@@ -15,7 +15,7 @@ import { ErrorCode } from '../../../../include/rpc.ts';
 import { STORE_LIMITS } from '../../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../../src/kvstore/store.ts';
 import { createMemoryLocation } from '../../../../src/sim/disk/memory-base.ts';
-import { account } from '../../../support/kvstore/entries.ts';
+import { account, finishRead } from '../../../support/kvstore/entries.ts';
 import {
   compareOf,
   deleteOf,
@@ -97,7 +97,7 @@ function look(store: Store): string {
     ['b1', 'b2'],
   ] as const) {
     const exists = compareOf(from, CompareTarget.Version, CompareResult.Greater, 0, to);
-    lines.push(showAnswer(store.readTxn(txnOf([exists]))));
+    lines.push(showAnswer(finishRead(store.beginReadTxn(txnOf([exists])))));
   }
   for (const id of [1n, 2n]) {
     lines.push(showAnswer([store.lease(id), store.leaseKeys(id).map(String)]));

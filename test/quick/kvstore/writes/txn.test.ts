@@ -11,7 +11,7 @@ import {
 } from '../../../../include/kvstore.ts';
 import { openStore } from '../../../../src/kvstore/store.ts';
 import { createMemoryLocation } from '../../../../src/sim/disk/memory-base.ts';
-import { account, applyPut } from '../../../support/kvstore/entries.ts';
+import { account, applyPut, finishRead } from '../../../support/kvstore/entries.ts';
 import {
   compareOf,
   delOp,
@@ -91,7 +91,7 @@ t.test('a transaction that changes nothing creates no revision', async (t) => {
 t.test('compares evaluate the version, revisions, value and lease of keys', async (t) => {
   const store = await openFilled();
   const holds = (...compare: Parameters<typeof compareOf>): boolean => {
-    const result = store.readTxn(txnOf([compareOf(...compare)]));
+    const result = finishRead(store.beginReadTxn(txnOf([compareOf(...compare)])));
     return typeof result !== 'number' && result.succeeded;
   };
   const table: readonly [boolean, ...Parameters<typeof compareOf>][] = [
@@ -207,12 +207,12 @@ t.test('a read-only transaction is subject to the response size limit', async (t
   applyPut(store, 'large', 'v'.repeat(1000));
   const reads = txnOf([], [rangeOp('large'), txnOp([], [rangeOp('large'), rangeOp('a')])]);
   const ask = (bytesMax: number) => {
-    const result = store.readTxn(reads, bytesMax);
+    const result = finishRead(store.beginReadTxn(reads, bytesMax));
     return typeof result === 'number' ? showError(result) : result.results.length;
   };
   t.equal(ask(2000), 'ReplyTooLarge');
   t.equal(ask(3000), 2);
-  t.match(store.readTxn(txnOf([], [rangeOp('a', '', { revision: 99 })])), 36);
+  t.match(finishRead(store.beginReadTxn(txnOf([], [rangeOp('a', '', { revision: 99 })]))), 36);
   t.equal(store.applied().index, 5, 'a read adds no log entry');
   await store.close();
 });
