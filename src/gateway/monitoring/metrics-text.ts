@@ -24,16 +24,16 @@ function familyText(family: MetricFamily): string {
     `# TYPE ${name} ${KIND_NAMES[family.kind]}`,
   ];
   if (family.kind === MetricKind.Histogram) {
+    const ends = [...family.bounds, '+Inf'].map((bound) => `le="${bound}"} `);
     for (const { labels, counts, sum } of family.samples) {
+      const text = labelsText(labels);
+      const start = `${name}_bucket${text === '' ? '{' : `${text.slice(0, -1)},`}`;
       let total = 0;
-      for (const [slot, count] of counts.entries()) {
-        total += count;
-        const bound = family.bounds[slot];
-        const bucket = [...labels, ['le', bound === undefined ? '+Inf' : String(bound)] as const];
-        lines.push(`${name}_bucket${labelsText(bucket)} ${total}`);
+      for (let slot = 0; slot < counts.length; slot += 1) {
+        total += counts[slot]!;
+        lines.push(`${start}${ends[slot]}${total}`);
       }
-      lines.push(`${name}_sum${labelsText(labels)} ${sum}`);
-      lines.push(`${name}_count${labelsText(labels)} ${total}`);
+      lines.push(`${name}_sum${text} ${sum}`, `${name}_count${text} ${total}`);
     }
   } else {
     for (const { labels, value } of family.samples) {
@@ -44,10 +44,13 @@ function familyText(family: MetricFamily): string {
 }
 
 function labelsText(labels: readonly MetricLabel[]): string {
-  if (labels.length === 0) return '';
-  return `{${labels.map(([name, value]) => `${name}="${escaped(value)}"`).join(',')}}`;
+  let text = '';
+  for (const [name, value] of labels)
+    text += `${text === '' ? '{' : ','}${name}="${escaped(value)}"`;
+  return text === '' ? '' : `${text}}`;
 }
 
 function escaped(value: string): string {
+  if (!/[\\"\n]/.test(value)) return value;
   return value.replaceAll('\\', '\\\\').replaceAll('"', '\\"').replaceAll('\n', '\\n');
 }
