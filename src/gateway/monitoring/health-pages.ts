@@ -17,7 +17,7 @@
 import { LIVE_TIMEOUT_MS } from '../../../include/gateway.ts';
 import { ALARM_KIND_NAMES, AlarmKind } from '../../../include/kvstore.ts';
 import { NO_NODE } from '../../../include/node.ts';
-import { FrameType } from '../../../include/rpc.ts';
+import { FrameType, type StatusReply } from '../../../include/rpc.ts';
 import { listAlarms } from '../../base/alarms.ts';
 import { messageOf } from '../../base/errors.ts';
 import { LEAVING_SUFFIX } from '../../base/replica-names.ts';
@@ -28,31 +28,33 @@ import { isStalled, probeRead } from '../v3/probe.ts';
 import type { HealthCounts } from './health-counts.ts';
 
 /** Runs one health check. Rejects with the reason if it fails. */
-type Check = (node: NodeClient, drain: () => void) => Promise<void>;
+type Check = (
+  node: NodeClient,
+  status: () => Promise<StatusReply>,
+  drain: () => void,
+) => Promise<void>;
 
 /** The checks that etcd does not have. */
 const OWN_CHECKS = ['disk_writable', 'not_leaving'];
 
 const CHECKS: Readonly<Record<string, Check>> = {
-  data_corruption: async (node) => {
-    const { alarms, nodeId } = await node.requestLocal({ type: FrameType.Status }, LIVE_TIMEOUT_MS);
+  data_corruption: async (_node, status) => {
+    const { alarms, nodeId } = await status();
     if (alarms.some((alarm) => alarm.nodeId === nodeId && alarm.kind === AlarmKind.Corrupt)) {
       throw new Error('alarm activated: CORRUPT');
     }
   },
   serializable_read: (node) => probeRead(node, 'serializable', LIVE_TIMEOUT_MS),
   linearizable_read: (node) => probeRead(node, 'linearizable', node.timeoutMs),
-  non_learner: async (node) => {
-    const { isLearner } = await node.requestLocal({ type: FrameType.Status }, LIVE_TIMEOUT_MS);
-    if (isLearner) throw new Error('the member is a learner');
+  non_learner: async (_node, status) => {
+    if ((await status()).isLearner) throw new Error('the member is a learner');
   },
-  disk_writable: async (node) => {
-    const status = await node.requestLocal({ type: FrameType.Status }, LIVE_TIMEOUT_MS);
-    if (isStalled(status)) throw new Error('alarm activated: STALLED');
+  disk_writable: async (_node, status) => {
+    if (isStalled(await status())) throw new Error('alarm activated: STALLED');
   },
   // A load balancer that drops a member keeps its connections. Each probe closes them, because
   // clients may return here until the load balancer has reacted.
-  not_leaving: async (node, drain) => {
+  not_leaving: async (node, _status, drain) => {
     const { members } = rosterOf(await node.requestLocal(KNOWN_MEMBERS, LIVE_TIMEOUT_MS));
     if (!members.some(({ id, name }) => id === node.nodeId && name.endsWith(LEAVING_SUFFIX)))
       return;
@@ -79,14 +81,13 @@ export function healthPages(
   counts: HealthCounts,
   drain: () => void,
 ): [path: string, page: (exchange: Exchange) => void][] {
-  const run = (name: string): Promise<void> => CHECKS[name]!(node, drain);
   const pages: [string, (exchange: Exchange) => void][] = [
     ['/health', (exchange) => void handleHealth(node, counts, exchange)],
   ];
   for (const [path, names] of Object.entries(PAGES)) {
     const type = path.slice(1);
     const handlerFor = (some: readonly string[]) => (exchange: Exchange) =>
-      void handleChecks(run, some, exchange, (...check) => counts.checked(type, ...check));
+      void handleChecks(node, drain, some, exchange, (...check) => counts.checked(type, ...check));
     pages.push([path, handlerFor(names)]);
     for (const name of names) pages.push([`${path}/${name}`, handlerFor([name])]);
   }
@@ -94,7 +95,8 @@ export function healthPages(
 }
 
 async function handleChecks(
-  run: (name: string) => Promise<void>,
+  node: NodeClient,
+  drain: () => void,
   names: readonly string[],
   exchange: Exchange,
   onChecked: (name: string, isPassed: boolean) => void,
@@ -102,9 +104,11 @@ async function handleChecks(
   const query = new URLSearchParams(exchange.search);
   const excluded = query.getAll('exclude');
   const selected = names.filter((name) => !excluded.includes(name));
+  let reply: Promise<StatusReply> | undefined;
+  const status = () => (reply ??= node.requestLocal({ type: FrameType.Status }, LIVE_TIMEOUT_MS));
   const results = await Promise.all(
     selected.map((name) =>
-      run(name).then(
+      CHECKS[name]!(node, status, drain).then(
         () => '',
         (error: unknown) => messageOf(error),
       ),
