@@ -37,13 +37,15 @@ export function createScratchMap(below: ByteMap): ByteMap {
     }
     return { count, rest: part.rest };
   };
+  const get: ByteMap['get'] = (table, key) => {
+    const writes = tables[table]!;
+    const found = writes[lowerBound(writes, key)];
+    return found?.key.equals(key) === true ? found.value : below.get(table, key);
+  };
   return {
     ...below,
-    get: (table, key) => {
-      const writes = tables[table]!;
-      const found = writes[lowerBound(writes, key)];
-      return found?.key.equals(key) === true ? found.value : below.get(table, key);
-    },
+    get,
+    borrow: get,
     put: (table, key, value) => write(table, key, Buffer.from(value)),
     delete: (table, key) => write(table, key, undefined),
     scan: (table, bounds, visit, visitDeleted = () => true) =>

@@ -17,10 +17,10 @@ import {
 } from '../records/key.ts';
 import {
   isDeletion,
-  jumpKey,
+  JUMP_OFFSET,
   jumpMain,
   NO_VALUE,
-  prevKey,
+  PREV_OFFSET,
   prevMain,
   storedValue,
   toKeyValue,
@@ -90,18 +90,18 @@ function findInChain(
   chain: Buffer,
   revision: number,
 ): { readonly record: Buffer; readonly main: number } | undefined {
-  let key = headKey(chain);
+  copyFrom(chain, chain.length - REVISION_KEY_BYTES, scratchKey);
   for (;;) {
-    const record = state.map.get(Table.Revisions, key);
+    const record = state.map.borrow(Table.Revisions, scratchKey);
     if (record === undefined) throw missingRevisionError(state);
     const prev = prevMain(record);
     if (prev === 0) return undefined;
+    copyFrom(record, jumpMain(record) > revision ? JUMP_OFFSET : PREV_OFFSET, scratchKey);
     if (prev <= revision) {
-      const found = state.map.get(Table.Revisions, prevKey(record));
+      const found = state.map.get(Table.Revisions, scratchKey);
       // Compaction may have removed a deletion. In that case the key did not exist.
       return found === undefined ? undefined : { record: found, main: prev };
     }
-    key = jumpMain(record) > revision ? jumpKey(record) : prevKey(record);
   }
 }
 

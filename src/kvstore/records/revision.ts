@@ -40,8 +40,8 @@ export type RevisionKind = (typeof RevisionKind)[keyof typeof RevisionKind];
 const KIND_MASK = 1;
 
 const KEY_LENGTH_OFFSET = 1;
-const PREV_OFFSET = 3;
-const JUMP_OFFSET = 15;
+export const PREV_OFFSET = 3;
+export const JUMP_OFFSET = 15;
 const CREATE_OFFSET = 27;
 const VERSION_OFFSET = 35;
 const LEASE_OFFSET = 43;

@@ -77,6 +77,10 @@ const CASES: Readonly<Record<string, TxnRequest>> = {
     [],
     [putOp('k0050'), rangeOp('k', 'l'), delOp('k', '\0', true), putOp('k0100'), rangeOp('k', 'l')],
   ),
+  'an older revision of a key that was just put': txnOf(
+    [],
+    [putOp('k0007'), rangeOp('k', 'l', { revision: 100 }), delOp('k01', 'l')],
+  ),
   'a nested deletion': txnOf([], [putOp('a'), txnOp([], [delOp('k', 'l')]), putOp('z')]),
 };
 
