@@ -10,8 +10,8 @@ import { confine } from './extensions/namespace.ts';
 import { orderedWrites } from './extensions/ordered-writes.ts';
 import { createTransactionBuilder } from './extensions/transaction-builder.ts';
 import { runtimeOf } from './operations/runtime.ts';
+import { contend, tryContend } from './recipes/contender.ts';
 import { campaign } from './recipes/election.ts';
-import { acquireLock, tryAcquireLock } from './recipes/lock.ts';
 import { copyBytes } from './recipes/recipe-key.ts';
 import { createWorkQueue } from './recipes/work-queue.ts';
 import {
@@ -90,15 +90,15 @@ function complete(base: Client): ConnectedClient {
     workQueue: (name, options = {}) => createWorkQueue(client, name, options),
     lock: async (name, options = {}) => {
       checkOptions('lock', options, ACQUIRE_FIELDS);
-      return await acquireLock(client, name, options, options.signal);
+      return (await contend(client, name, '', options)).held;
     },
     tryLock: async (name, options = {}) => {
       checkOptions('tryLock', options, ACQUIRE_FIELDS);
-      return await tryAcquireLock(client, name, options, options.signal);
+      return await tryContend(client, name, options);
     },
     campaign: async (name, value, options = {}) => {
       checkOptions('campaign', options, ACQUIRE_FIELDS);
-      return await campaign(client, name, value, options, options.signal);
+      return await campaign(client, name, value, options);
     },
     [Symbol.asyncDispose]: base.close,
   };

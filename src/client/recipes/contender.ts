@@ -8,8 +8,9 @@
 
 import type { Bytes, CallOptions, Client, Operation } from '../../../include/client.ts';
 import { type KeyValue, SortOrder, SortTarget } from '../../../include/kvstore.ts';
-import type { HoldOptions } from '../../../include/recipes.ts';
+import type { AcquireOptions, HeldLock } from '../../../include/recipes.ts';
 import { unlessAborted } from '../../base/abort.ts';
+import { disposeHeld } from '../operations/disposal.ts';
 import { persist } from '../operations/retry.ts';
 import { acquire, type Holding, type HoldingOptions, notHeld } from './holding.ts';
 import { despiteCompaction, findContender, isContender, type ReadRange } from './own-keys.ts';
@@ -19,15 +20,9 @@ import { awaitDeletion } from './watch-events.ts';
 
 /** A contender that has reached the front of the queue. */
 export type Contender = {
-  readonly key: Buffer;
-  /** The create revision of its key. */
-  readonly token: number;
-  /** A revision at which it was the holder. */
-  readonly revision: number;
-  readonly lost: AbortSignal;
+  readonly held: HeldLock;
   /** Replaces the key's value. @throws KvorumError NotHeld */
   readonly replace: (value: Buffer) => Promise<void>;
-  readonly leave: () => Promise<void>;
 };
 
 /** A contender's entry in the queue. */
@@ -49,12 +44,12 @@ export async function contend(
   client: Client,
   name: Bytes,
   value: Bytes,
-  options: HoldOptions,
-  signal: AbortSignal | undefined,
+  options: AcquireOptions,
 ): Promise<Contender> {
-  return await acquire(client, holdingOptions(name, options, signal), async (holding) => {
+  return await acquire(client, holdingOptions(name, options), async (holding) => {
     const entry = await enter(holding, name, copyBytes(value));
-    return contenderOf(entry, entry.isFirst ? entry.revision : await awaitPredecessors(entry));
+    const revision = entry.isFirst ? entry.revision : await awaitPredecessors(entry);
+    return { held: heldLock(entry, revision), replace: (next) => holding.replace(next) };
   });
 }
 
@@ -62,18 +57,17 @@ export async function contend(
 export async function tryContend(
   client: Client,
   name: Bytes,
-  options: HoldOptions,
-  signal?: AbortSignal,
-): Promise<Contender | undefined> {
-  return await acquire(client, holdingOptions(name, options, signal), async (holding) => {
+  options: AcquireOptions,
+): Promise<HeldLock | undefined> {
+  return await acquire(client, holdingOptions(name, options), async (holding) => {
     const entry = await enter(holding, name, Buffer.alloc(0));
-    if (entry.isFirst) return contenderOf(entry, entry.revision);
+    if (entry.isFirst) return heldLock(entry, entry.revision);
     if (!entry.isBehindContender) {
       const { before, revision } = await readPredecessor(entry);
-      if (before === undefined) return contenderOf(entry, revision);
+      if (before === undefined) return heldLock(entry, revision);
     }
     // A key that existed before belongs to a waiter with the same lease.
-    if (entry.isNew) await unlessAborted(signal, holding.release());
+    if (entry.isNew) await unlessAborted(options.signal, holding.release());
     else holding.abandon();
     return undefined;
   });
@@ -98,13 +92,9 @@ export async function readHolder(
   });
 }
 
-function holdingOptions(
-  name: Bytes,
-  hold: HoldOptions,
-  signal: AbortSignal | undefined,
-): HoldingOptions {
+function holdingOptions(name: Bytes, hold: AcquireOptions): HoldingOptions {
   const keyOf = (lease: bigint): Buffer => childKey(name, lease.toString(16));
-  return { hold, keyOf, signal, wrapsLeaseError: true };
+  return { hold, keyOf, signal: hold.signal, wrapsLeaseError: true };
 }
 
 async function enter(holding: Holding, name: Bytes, value: Buffer): Promise<QueueEntry> {
@@ -175,8 +165,9 @@ function readPredecessor({
   });
 }
 
-function contenderOf({ holding, token }: QueueEntry, revision: number): Contender {
+function heldLock({ holding, token }: QueueEntry, revision: number): HeldLock {
   const { key, lost } = holding;
-  const replace = (value: Buffer): Promise<void> => holding.replace(value);
-  return { key, token, revision, lost, replace, leave: () => holding.release() };
+  const release = (): Promise<void> => holding.release();
+  const dispose = (): Promise<void> => disposeHeld(lost, release);
+  return { key, token, revision, lost, release, [Symbol.asyncDispose]: dispose };
 }

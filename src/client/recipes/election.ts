@@ -3,10 +3,14 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Bytes, Client } from '../../../include/client.ts';
 import { EventKind, type KeyValue } from '../../../include/kvstore.ts';
-import type { Election, HoldOptions, Leadership } from '../../../include/recipes.ts';
-import { disposeHeld } from '../operations/disposal.ts';
+import type {
+  AcquireOptions,
+  Election,
+  HoldOptions,
+  Leadership,
+} from '../../../include/recipes.ts';
 import { runtimeOf } from '../operations/runtime.ts';
-import { checkOptions } from '../requests/argument-checks.ts';
+import { checkOptions, knownOptions } from '../requests/argument-checks.ts';
 import { HOLD_FIELDS, WAIT_FIELDS } from '../requests/option-fields.ts';
 import { contend, readHolder } from './contender.ts';
 import { isContender } from './own-keys.ts';
@@ -15,11 +19,11 @@ import { freshReads, watchEvents } from './watch-events.ts';
 
 /** Creates a handle for the election with this name. Sends no request until it is used. */
 export function createElection(client: Client, name: Bytes, options: HoldOptions = {}): Election {
-  checkOptions('createElection', options, HOLD_FIELDS);
+  const hold = knownOptions('createElection', options, HOLD_FIELDS);
   return {
     campaign: async (value, waiting = {}) => {
-      checkOptions('campaign', waiting, WAIT_FIELDS);
-      return campaign(client, name, value, options, waiting.signal);
+      const wait = knownOptions('campaign', waiting, WAIT_FIELDS);
+      return campaign(client, name, value, { ...hold, ...wait });
     },
     leader: async () => (await readHolder(client, name)).pair,
     observe: (waiting = {}) => {
@@ -34,14 +38,11 @@ export async function campaign(
   client: Client,
   name: Bytes,
   value: Bytes,
-  options: HoldOptions,
-  signal: AbortSignal | undefined,
+  options: AcquireOptions,
 ): Promise<Leadership> {
-  const leader = await contend(client, name, value, options, signal);
-  const { key, token, revision, lost, leave } = leader;
-  const proclaim = (next: Bytes): Promise<void> => leader.replace(copyBytes(next));
-  const dispose = (): Promise<void> => disposeHeld(lost, leave);
-  return { key, token, revision, lost, proclaim, resign: leave, [Symbol.asyncDispose]: dispose };
+  const { held, replace } = await contend(client, name, value, options);
+  const { release: resign, ...fields } = held;
+  return { ...fields, resign, proclaim: (next) => replace(copyBytes(next)) };
 }
 
 async function* observe(
