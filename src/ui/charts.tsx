@@ -25,7 +25,8 @@ const DEFAULT_RANGE = RANGES[1];
 type Chart = readonly [title: string, field: keyof MemberActivity, show: (value: number) => string];
 
 const CHARTS: readonly Chart[] = [
-  ['Writes applied per second', 'appliedRate', showNumber],
+  // Applied entries would also count the log's own time and session entries.
+  ['Key writes per second', 'revisionRate', showNumber],
   ['Reads per second', 'readRate', showNumber],
   ['Keys', 'keyCount', showNumber],
   ['Put latency, p50', 'putP50', showSeconds],

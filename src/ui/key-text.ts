@@ -27,17 +27,33 @@ export function escapeHidden(text: string): string {
   );
 }
 
+/** Spaces that a page would hide: at either end, beside another, or of an unusual kind. */
+const HIDDEN_SPACES = /^ +| {2,}| $|(?! )\p{Zs}/gu;
+
+/** Escapes each byte of the hidden spaces, so that `end` and `end ` look different. */
+function escapeSpaces(text: string): string {
+  return text.replace(HIDDEN_SPACES, (spaces) =>
+    escapeBytes(new TextEncoder().encode(spaces)).replaceAll(' ', '\\x20'),
+  );
+}
+
 /** Formats a name or other short text from a user on one line, in the notation of keys. */
 export function showName(name: string): string {
   const escapeCharacter = (character: string): string =>
     escapeBytes(new TextEncoder().encode(character));
-  return name.replace(/[\\\t\n]/g, escapeCharacter).replace(HIDDEN, escapeCharacter);
+  return escapeSpaces(name.replace(/[\\\t\n]/g, escapeCharacter).replace(HIDDEN, escapeCharacter));
 }
 
 /** Formats a key on one line. */
 export function showKey(bytes: Uint8Array): string {
   const text = textOf(bytes);
-  return text === undefined ? escapeBytes(bytes) : showName(text);
+  return text === undefined ? escapeSpaces(escapeBytes(bytes)) : showName(text);
+}
+
+/** Returns true if a key contains a text, plain or in the notation of keys, in any case. */
+export function keyContains(key: Uint8Array, text: string): boolean {
+  const wanted = text.toLowerCase();
+  return [textOf(key), showKey(key)].some((name) => name?.toLowerCase().includes(wanted));
 }
 
 function escapeBytes(bytes: Uint8Array): string {

@@ -18,13 +18,23 @@ export function readLease(ID: string, hasKeys: boolean): Promise<Lease> {
   return callGateway<Lease>('lease/timetolive', { ID, keys: hasKeys });
 }
 
-/** Reads a page of leases with their keys, in ID order, and the total count. @throws ApiError */
+/** Formats a lease ID as the command line does, without leading zeros. */
+export function showLease(ID: string): string {
+  return BigInt(ID).toString(16);
+}
+
+/**
+ * Reads a page of the wanted leases with their keys, in ID order, and the count of all wanted ones.
+ *
+ * @throws ApiError
+ */
 export async function readLeases(
   first = 0,
+  isWanted: (ID: string) => boolean = () => true,
 ): Promise<{ readonly count: number; readonly leases: readonly Lease[] }> {
   const { leases = [] } = await callGateway<{ leases?: readonly Lease[] }>('lease/leases', {});
-  const ids = leases.map(({ ID }) => BigInt(ID)).sort((a, b) => (a < b ? -1 : 1));
-  const page = ids.slice(first, first + LEASES_PER_PAGE);
+  const ids = leases.filter(({ ID }) => isWanted(ID)).map(({ ID }) => BigInt(ID));
+  const page = ids.sort((a, b) => (a < b ? -1 : 1)).slice(first, first + LEASES_PER_PAGE);
   const found = await Promise.all(page.map((id) => readLease(String(id), true)));
-  return { count: leases.length, leases: found.filter(({ TTL }) => !TTL?.startsWith('-')) };
+  return { count: ids.length, leases: found.filter(({ TTL }) => !TTL?.startsWith('-')) };
 }

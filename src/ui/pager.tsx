@@ -1,31 +1,40 @@
-/** Buttons that page through a list. */
+/** Buttons that page through a list. The page number is the URL's `page`, which starts at 1. */
 
-import type { Signal } from '@preact/signals';
 import { showNumber } from './format.ts';
+import { navigate, route } from './navigation.ts';
+import { linkTo } from './route.ts';
 
-type PagerProps = {
-  /** The position of the page's first item. */
-  readonly first: Signal<number>;
-  readonly size: number;
-  readonly count: number;
-};
+function pageNumber(): number {
+  const page = Number(route.value.query.get('page'));
+  return Number.isSafeInteger(page) && page > 1 ? page : 1;
+}
 
-export function Pager({ first, size, count }: PagerProps) {
-  if (count <= size && first.value === 0) return null;
-  const end = Math.min(count, first.value + size);
-  const move = (by: number) => (): void => {
-    first.value += by;
+/** Returns the position of the first item on the URL's page. */
+export function firstOnPage(size: number): number {
+  return (pageNumber() - 1) * size;
+}
+
+export function Pager({ size, count }: { readonly size: number; readonly count: number }) {
+  const page = pageNumber();
+  const last = Math.max(1, Math.ceil(count / size));
+  if (page === 1 && last === 1) return null;
+  const open = (next: number) => (): void => {
+    const { path, query } = route.value;
+    navigate(linkTo(path, { ...Object.fromEntries(query), page: String(next) }));
   };
+  const [from, to] = [firstOnPage(size) + 1, Math.min(count, page * size)].map(showNumber);
   return (
     <p class="row pager">
-      <button type="button" disabled={first.value === 0} onClick={move(-size)}>
+      <button type="button" disabled={page === 1} onClick={open(Math.min(last, page - 1))}>
         Previous
       </button>
-      <button type="button" disabled={end === count} onClick={move(size)}>
+      <button type="button" disabled={page >= last} onClick={open(page + 1)}>
         Next
       </button>
       <span class="quiet">
-        {showNumber(Math.min(end, first.value + 1))} to {showNumber(end)} of {showNumber(count)}
+        {page > last
+          ? `The list ends on page ${last}.`
+          : `${from} to ${to} of ${showNumber(count)}`}
       </span>
     </p>
   );

@@ -3,21 +3,24 @@
 import { useMemo } from 'preact/hooks';
 import { ActionButton } from '../action-controls.tsx';
 import { fromBase64, type Pair } from '../api-client.ts';
-import { showDateTime } from '../format.ts';
+import { showCount, showDateTime } from '../format.ts';
 import { DiffView } from './diff-view.tsx';
-import type { Change } from './history.ts';
+import type { KeyHistory } from './history.ts';
 import { valueBytes } from './key-model.ts';
 import { diffValues } from './value-formats.ts';
 
 type HistoryProps = {
-  /** The newest first. */
-  readonly changes: readonly Change[];
+  readonly history: KeyHistory;
+  /** Loads a further page of the history. */
+  readonly onOlder: () => Promise<void>;
   /** The key's current pair; undefined if it does not exist. */
   readonly newest: Pair | undefined;
   readonly onRestore: (pair: Pair) => Promise<void>;
 };
 
-export function History({ changes, newest, onRestore }: HistoryProps) {
+export function History({ history, onOlder, newest, onRestore }: HistoryProps) {
+  const { changes, olderCount } = history;
+  const isCompacted = olderCount === 0 && Number(changes.at(-1)?.pair?.version) > 1;
   return (
     <>
       <h2>History</h2>
@@ -41,6 +44,13 @@ export function History({ changes, newest, onRestore }: HistoryProps) {
           </li>
         ))}
       </ol>
+      {olderCount > 0 && (
+        <p class="row">
+          <span class="quiet">{showCount(olderCount, 'older change')} not shown.</span>
+          <ActionButton onPress={onOlder}>Show older</ActionButton>
+        </p>
+      )}
+      {isCompacted && <p class="quiet">Earlier versions were compacted.</p>}
     </>
   );
 }

@@ -1,9 +1,10 @@
 /** Reads a key's uncompacted history with a watch from the oldest available revision. */
 
+import { TIMES_REVISIONS_MAX } from '../../../include/revision-times.ts';
 import { callGateway, getJson, type Pair, type RangeResponse } from '../api-client.ts';
 import { CompactedError, watch } from '../watch.ts';
 
-/** Maximum changes kept, and total characters of their values. */
+/** Maximum changes per page of a history, and total characters of their values. */
 const CHANGES_MAX = 50;
 const CHARACTERS_MAX = 16 * 1024 * 1024;
 
@@ -16,18 +17,28 @@ export type Change = {
   readonly pair: Pair | undefined;
 };
 
+/** A key's most recent changes. */
+export type KeyHistory = {
+  /** The newest first. */
+  readonly changes: readonly Change[];
+  /** The number of changes before these that have not been compacted. */
+  readonly olderCount: number;
+  readonly pageCount: number;
+};
+
 /**
- * Returns a key's most recent changes, newest first.
+ * Reads the newest `pageCount` pages of a key's history.
  *
  * @param key in base64
  */
-export async function readHistory(key: string): Promise<readonly Change[]> {
+export async function readHistory(key: string, pageCount: number): Promise<KeyHistory> {
   let oldest = '1';
   for (;;) {
     try {
       const first = oldest === '1' ? undefined : await readAt(key, oldest);
       const start_revision = oldest === '1' ? oldest : String(Number(oldest) + 1);
-      return await withTimes(await readFrom(key, start_revision, first));
+      const history = await readFrom(key, start_revision, first, pageCount);
+      return { ...history, changes: await withTimes(history.changes) };
     } catch (cause) {
       // A compaction may happen during the read.
       if (!(cause instanceof CompactedError)) throw cause;
@@ -45,7 +56,9 @@ async function readFrom(
   key: string,
   start_revision: string,
   first: Pair | undefined,
-): Promise<readonly Change[]> {
+  pageCount: number,
+): Promise<KeyHistory> {
+  let olderCount = 0;
   const changes: Change[] =
     first === undefined ? [] : [{ revision: first.mod_revision, pair: first }];
   let characters = lengthOf(first);
@@ -58,10 +71,11 @@ async function readFrom(
         changes.push({ revision: kv.mod_revision, pair });
         characters += lengthOf(pair);
         while (
-          changes.length > CHANGES_MAX ||
-          (characters > CHARACTERS_MAX && changes.length > 1)
+          changes.length > pageCount * CHANGES_MAX ||
+          (characters > pageCount * CHARACTERS_MAX && changes.length > 1)
         ) {
           characters -= lengthOf(changes.shift()!.pair);
+          olderCount += 1;
         }
       }
     },
@@ -70,7 +84,7 @@ async function readFrom(
   ).catch((cause: Error) => {
     if (!done.signal.aborted) throw cause;
   });
-  return changes.reverse();
+  return { changes: changes.reverse(), olderCount, pageCount };
 }
 
 function lengthOf(pair: Pair | undefined): number {
@@ -80,7 +94,10 @@ function lengthOf(pair: Pair | undefined): number {
 /** Adds the times. The history is shown without them if they cannot be read. */
 async function withTimes(changes: readonly Change[]): Promise<readonly Change[]> {
   if (changes.length === 0) return changes;
-  const revisions = changes.map(({ revision }) => revision).join();
+  const revisions = changes
+    .slice(0, TIMES_REVISIONS_MAX)
+    .map(({ revision }) => revision)
+    .join();
   const times = await getJson<number[]>(`times?revisions=${revisions}`).catch(() => []);
   return changes.map((change, slot) => ({ ...change, timeMs: times[slot] || undefined }));
 }

@@ -7,15 +7,15 @@ import { signal } from '@preact/signals';
 import { callGateway, fromBase64, type Pair, type RangeResponse, toBase64 } from '../api-client.ts';
 import { keepWatching, type WatchEvent } from '../watch.ts';
 import type { Draft } from './draft.ts';
-import { type Change, readHistory } from './history.ts';
+import { type KeyHistory, readHistory } from './history.ts';
 
 export class KeyModel {
   /** The displayed pair. After a deletion it is the key's last pair. */
   readonly shown = signal<Pair | undefined>(undefined);
   /** The key's current pair; undefined if it does not exist. */
   readonly newest = signal<Pair | undefined>(undefined);
-  /** The key's history, newest first; undefined until it is requested. */
-  readonly history = signal<readonly Change[] | undefined>(undefined);
+  /** The key's history; undefined until it is requested. */
+  readonly history = signal<KeyHistory | undefined>(undefined);
   /** Why the key cannot be read or watched; empty if it can. */
   readonly errorMessage = signal('');
   /** Counts the values that have replaced the editor's text. A save does not replace it. */
@@ -65,8 +65,8 @@ export class KeyModel {
   }
 
   /** Loads the key's history. */
-  async loadHistory(): Promise<void> {
-    this.history.value = await readHistory(this.#key);
+  async loadHistory(pageCount = this.history.value?.pageCount ?? 1): Promise<void> {
+    this.history.value = await readHistory(this.#key, pageCount);
   }
 
   /** Writes a value if the key still has the displayed revision. */

@@ -6,7 +6,7 @@ import { fromBase64, type Pair } from '../api-client.ts';
 import { ErrorAlert } from '../error-alert.tsx';
 import { showCount, showNumber } from '../format.ts';
 import { navigate } from '../navigation.ts';
-import { Pager } from '../pager.tsx';
+import { firstOnPage, Pager } from '../pager.tsx';
 import { SearchForm } from '../search-form.tsx';
 import { relativeName } from './folder.ts';
 import { keyLink, listingLink } from './links.ts';
@@ -35,7 +35,6 @@ function Results({ listing }: { listing: Listing }) {
   const rows = useSignal<Rows | undefined>(undefined);
   const progress = useSignal('Loading…');
   const errorMessage = useSignal('');
-  const first = useSignal(0);
   useEffect(() => {
     const leaving = new AbortController();
     readRows(listing, leaving.signal, (count) => {
@@ -53,14 +52,15 @@ function Results({ listing }: { listing: Listing }) {
   if (errorMessage.value !== '') return <ErrorAlert text={errorMessage.value} />;
   if (rows.value === undefined) return <p class="quiet">{progress.value}</p>;
   const { pairs, hasMore } = rows.value;
-  const page = pairs.slice(first.value, first.value + PAGE);
+  const first = firstOnPage(PAGE);
+  const page = pairs.slice(first, first + PAGE);
   return (
     <>
       <p class="quiet" role="status">
         {describeRows(listing, pairs.length, hasMore)}
       </p>
-      {page.length > 0 && <Table key={first.value} listing={listing} pairs={page} />}
-      <Pager first={first} size={PAGE} count={pairs.length} />
+      {page.length > 0 && <Table key={first} listing={listing} pairs={page} />}
+      <Pager size={PAGE} count={pairs.length} />
     </>
   );
 }
@@ -69,7 +69,7 @@ function describeRows({ search }: Listing, count: number, hasMore: boolean): str
   const limit = showNumber(ROWS_MAX);
   if (search === '')
     return hasMore ? `The first ${limit} in this order. Search to find others.` : '';
-  if (hasMore) return `The search stopped at ${limit} matching keys. Refine it to find others.`;
+  if (hasMore) return `The first ${limit} matches in this order. Refine the search to find others.`;
   return `${showCount(count, 'matching key')}.`;
 }
 

@@ -39,7 +39,7 @@ export function KeyView({ path, onChanged }: KeyViewProps) {
   const history = model.history.value;
   // During a save, the newest pair may be that very write.
   const isStale = newest !== shown && model.savingCount.value === 0;
-  const isUnknown = shown === undefined && history?.length === 0;
+  const isUnknown = shown === undefined && history?.changes.length === 0;
   const notifyIfDone = (step: Promise<void>): Promise<void> => step.then(onChanged);
   return (
     <article>
@@ -75,7 +75,8 @@ export function KeyView({ path, onChanged }: KeyViewProps) {
       </p>
       {history !== undefined && (
         <History
-          changes={history}
+          history={history}
+          onOlder={() => model.loadHistory(history.pageCount + 1)}
           newest={newest}
           onRestore={async (pair) => {
             if (mayDiscardEdits()) await notifyIfDone(model.restore(pair));

@@ -1,7 +1,7 @@
 /**
  * The key browser's URLs. Keys are written in the notation of `showKey`, so any key has a link.
  *
- *   #keys?key=app/name     #keys?prefix=app/&search=web&sort=modified&order=desc
+ *   #keys?key=app/name     #keys?prefix=app/&search=web&sort=modified&order=desc&page=2
  *   #keys?v2=/dir/file     #keys?new=app/
  */
 
@@ -34,7 +34,7 @@ export function readKeysRoute(query: URLSearchParams): Open {
     sort: SORTS.find((sort) => sort === query.get('sort')) ?? 'key',
     isDescending: query.get('order') === 'desc',
   };
-  const isTableRequested = query.has('sort') || query.has('search');
+  const isTableRequested = ['sort', 'search', 'page'].some((name) => query.has(name));
   return { kind: 'folder', path: listing.prefix, listing, isTableRequested };
 }
 

@@ -5,7 +5,7 @@
  */
 
 import { callGateway, fromBase64, type Pair, type RangeResponse, toBase64 } from '../api-client.ts';
-import { showKey } from '../key-text.ts';
+import { keyContains } from '../key-text.ts';
 import { rangeOf } from './folder.ts';
 import { previewOf } from './preview.ts';
 
@@ -25,11 +25,11 @@ export type Listing = {
 /** Keys without their values. */
 export type Rows = {
   readonly pairs: readonly Pair[];
-  /** True if further keys match or may match. */
+  /** True if further keys match. */
   readonly hasMore: boolean;
 };
 
-/** Maximum rows of a table. A search stops after this many matches. */
+/** Maximum rows of a table. */
 export const ROWS_MAX = 1_000;
 
 /** Keys per request of a search. */
@@ -59,32 +59,32 @@ export async function readRows(
     const { kvs = [], more } = await callGateway<RangeResponse>('kv/range', request, signal);
     return { pairs: kvs, hasMore: more === true };
   }
-  const { pairs, hasMore } = await findMatches(listing, signal, onProgress);
-  const sorted =
-    sort === 'key'
-      ? pairs
-      : pairs.toSorted((a, b) => Number(a[FIELDS[sort]]) - Number(b[FIELDS[sort]]));
-  return { pairs: isDescending ? sorted.toReversed() : sorted, hasMore };
+  // Keep only the matches that come first in the order, so that memory stays bounded.
+  let ascending: Pair[] = [];
+  let matchCount = 0;
+  for await (const matches of searchKeys(prefix, search, signal, onProgress)) {
+    matchCount += matches.length;
+    ascending.push(...matches);
+    if (sort !== 'key') ascending.sort((a, b) => Number(a[FIELDS[sort]]) - Number(b[FIELDS[sort]]));
+    ascending = isDescending ? ascending.slice(-ROWS_MAX) : ascending.slice(0, ROWS_MAX);
+    if (sort === 'key' && !isDescending && matchCount > ROWS_MAX) break;
+  }
+  return { pairs: isDescending ? ascending.reverse() : ascending, hasMore: matchCount > ROWS_MAX };
 }
 
-async function findMatches(
-  { prefix, search }: Listing,
+/** Yields the keys under a prefix whose remaining name contains `search`, in batches, by key. */
+export async function* searchKeys(
+  prefix: Uint8Array,
+  search: string,
   signal: AbortSignal,
-  onProgress: (searchedCount: number) => void,
-): Promise<Rows> {
-  const wanted = search.toLowerCase();
+  onProgress: (searchedCount: number) => void = () => {},
+): AsyncGenerator<readonly Pair[]> {
   const request = { ...rangeOf(prefix), limit: SEARCH_PAGE, keys_only: true };
-  const pairs: Pair[] = [];
   for (let searchedCount = SEARCH_PAGE; ; searchedCount += SEARCH_PAGE) {
     const { kvs = [], more } = await callGateway<RangeResponse>('kv/range', request, signal);
-    for (const pair of kvs) {
-      const name = showKey(fromBase64(pair.key).subarray(prefix.length));
-      if (!name.toLowerCase().includes(wanted)) continue;
-      if (pairs.length === ROWS_MAX) return { pairs, hasMore: true };
-      pairs.push(pair);
-    }
+    yield kvs.filter(({ key }) => keyContains(fromBase64(key).subarray(prefix.length), search));
     const last = kvs.at(-1);
-    if (more !== true || last === undefined) return { pairs, hasMore: false };
+    if (more !== true || last === undefined) return;
     request.key = toBase64(Uint8Array.from([...fromBase64(last.key), 0]));
     onProgress(searchedCount);
   }

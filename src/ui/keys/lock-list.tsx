@@ -1,8 +1,9 @@
 /** Lists held locks and elections, found through the keys attached to leases. */
 
 import { fromBase64 } from '../api-client.ts';
+import { showNumber } from '../format.ts';
 import { showKey } from '../key-text.ts';
-import { readLeases } from '../lease-list.ts';
+import { LEASES_PER_PAGE, readLeases } from '../lease-list.ts';
 import { usePolled } from '../polled.ts';
 import { findContended } from './recipes.ts';
 
@@ -10,12 +11,19 @@ import { findContended } from './recipes.ts';
 const POLL_MS = 10_000;
 
 export function LockList({ onOpenFolder }: { onOpenFolder: (prefix: Uint8Array) => void }) {
-  const leases = usePolled(POLL_MS, readLeases).value.value?.leases ?? [];
+  const { leases = [], count = 0 } = usePolled(POLL_MS, readLeases).value.value ?? {};
+  const isPartial = count > LEASES_PER_PAGE;
   const found = findContended(leases);
-  if (found.length === 0) return null;
+  if (found.length === 0 && !isPartial) return null;
   return (
     <>
       <h2>Locks and elections</h2>
+      {isPartial && (
+        <p class="quiet">
+          Only {LEASES_PER_PAGE} of {showNumber(count)} leases were checked. To see another lock,
+          open its folder.
+        </p>
+      )}
       <ul class="rows">
         {found.map(({ prefix, count }) => (
           <li key={prefix}>

@@ -5,6 +5,7 @@
 
 import { fromBase64, type Pair } from '../api-client.ts';
 import { textOf } from '../key-text.ts';
+import { showLease } from '../lease-list.ts';
 
 /** The recipe that the keys under a prefix belong to. */
 export type Recipe =
@@ -35,7 +36,7 @@ export function recipeOf(prefix: Uint8Array, pairs: readonly Pair[]): Recipe | u
 
 /** Returns a pair's lease ID in hex, as recipe keys contain it; empty if it has no lease. */
 export function leaseOf({ lease = '0' }: Pair): string {
-  return lease === '0' ? '' : BigInt(lease).toString(16);
+  return lease === '0' ? '' : showLease(lease);
 }
 
 /** A lock or election, found through the keys attached to leases. */
@@ -52,7 +53,7 @@ export function findContended(
 ): readonly Contended[] {
   const counts = new Map<string, number>();
   for (const { ID, keys = [] } of leases) {
-    const end = `/${BigInt(ID).toString(16)}`;
+    const end = `/${showLease(ID)}`;
     for (const key of keys.map(atob)) {
       if (!key.endsWith(end) || WAITERS.test(key.slice(0, 1 - end.length))) continue;
       const prefix = key.slice(0, 1 - end.length);

@@ -6,54 +6,121 @@ import { callGateway, fromBase64 } from '../api-client.ts';
 import { ConfirmButton } from '../confirm-button.tsx';
 import { ErrorAlert } from '../error-alert.tsx';
 import { showNumber, truncate } from '../format.ts';
-import { showKey } from '../key-text.ts';
+import { keyContains, showKey } from '../key-text.ts';
 import { keyLink } from '../keys/links.ts';
-import { LEASES_PER_PAGE, type Lease, readLeases } from '../lease-list.ts';
-import { Pager } from '../pager.tsx';
+import { searchKeys } from '../keys/listing.ts';
+import { LEASES_PER_PAGE, type Lease, readLeases, showLease } from '../lease-list.ts';
+import { navigate, route } from '../navigation.ts';
+import { firstOnPage, Pager } from '../pager.tsx';
 import { usePolled } from '../polled.ts';
+import { linkTo } from '../route.ts';
+import { SearchForm } from '../search-form.tsx';
 
 const POLL_MS = 3_000;
 
-/** Maximum keys shown per lease, and characters per key. */
-const KEYS_MAX = 5;
+/** Keys shown per lease at first, further keys per click, and characters per key. */
+const KEYS_FIRST = 5;
+const KEYS_FURTHER = 500;
 const KEY_LENGTH_MAX = 100;
 
 export function Leases() {
-  const first = useSignal(0);
-  const { value, errorMessage, refresh } = usePolled(POLL_MS, () => readLeases(first.value));
-  useEffect(() => {
-    if (value.value !== undefined) void refresh();
-  }, [first.value]);
-  const revoke = (ID: string) => callGateway('lease/revoke', { ID });
+  const search = route.value.query.get('search') ?? '';
+  const onSearch = (text: string): void =>
+    navigate(linkTo(route.value.path, { search: text || undefined }));
   return (
     <>
       <h1>Leases</h1>
-      <ErrorAlert text={errorMessage.value} />
-      {value.value?.count === 0 && <p class="quiet">No leases.</p>}
-      <ul class="rows">
-        {value.value?.leases.map((lease) => (
-          <Row key={lease.ID} lease={lease} onRevoke={() => revoke(lease.ID)} />
-        ))}
-      </ul>
-      <Pager first={first} size={LEASES_PER_PAGE} count={value.value?.count ?? 0} />
+      <SearchForm label="Search lease IDs and keys" value={search} onSearch={onSearch} />
+      {search === '' ? <List search="" /> : <Matches key={search} search={search} />}
     </>
   );
 }
 
-function Row({ lease, onRevoke }: { lease: Lease; onRevoke: () => Promise<unknown> }) {
+/** Lists the leases that match by ID or by key. Keys are searched once, because that reads all. */
+function Matches({ search }: { search: string }) {
+  const owners = useSignal<ReadonlySet<string> | undefined>(undefined);
+  const errorMessage = useSignal('');
+  useEffect(() => {
+    const leaving = new AbortController();
+    const found = new Set<string>();
+    const collect = async (): Promise<void> => {
+      for await (const pairs of searchKeys(new Uint8Array(), search, leaving.signal)) {
+        for (const { lease } of pairs) if (lease !== undefined) found.add(lease);
+      }
+    };
+    void collect()
+      .catch((cause: Error) => {
+        errorMessage.value = `The list may lack leases that match only by key. ${cause.message}`;
+      })
+      .then(() => {
+        owners.value = found;
+      });
+    return () => leaving.abort();
+  }, []);
+  const found = owners.value;
+  if (found === undefined) return <p class="quiet">Searching…</p>;
+  // The command line pads an ID with zeros.
+  const isWanted = (ID: string): boolean =>
+    found.has(ID) || showLease(ID).padStart(16, '0').includes(search.toLowerCase());
+  return (
+    <>
+      <ErrorAlert text={errorMessage.value} />
+      <List search={search} isWanted={isWanted} />
+    </>
+  );
+}
+
+function List({ search, isWanted }: { search: string; isWanted?: (ID: string) => boolean }) {
+  const { value, errorMessage, refresh } = usePolled(POLL_MS, () =>
+    readLeases(firstOnPage(LEASES_PER_PAGE), isWanted),
+  );
+  useEffect(() => {
+    if (value.value !== undefined) void refresh();
+  }, [firstOnPage(LEASES_PER_PAGE)]);
+  const alert = <ErrorAlert text={errorMessage.value} />;
+  if (value.value === undefined) return alert;
+  const { count, leases } = value.value;
+  return (
+    <>
+      {alert}
+      {count === 0 && <p class="quiet">{search === '' ? 'No leases.' : 'No lease matches.'}</p>}
+      <ul class="rows">
+        {leases.map((lease) => (
+          <Row key={lease.ID} lease={lease} search={search} />
+        ))}
+      </ul>
+      <Pager size={LEASES_PER_PAGE} count={count} />
+    </>
+  );
+}
+
+function Row({ lease, search }: { lease: Lease; search: string }) {
   const { ID, TTL = '0', grantedTTL = '0', keys = [] } = lease;
+  const shownCount = useSignal(KEYS_FIRST);
+  const hiddenCount = keys.length - shownCount.value;
+  const matches = search === '' ? [] : keys.filter((key) => keyContains(fromBase64(key), search));
   return (
     <li>
-      <code class="cell">{BigInt(ID).toString(16)}</code>
+      <code class="cell">{showLease(ID)}</code>
       <span class="cell">
         {TTL} of {grantedTTL} s left
       </span>
-      {keys.slice(0, KEYS_MAX).map((key) => (
+      {[...new Set([...matches, ...keys])].slice(0, shownCount.value).map((key) => (
         <a key={key} class="name" href={keyLink(fromBase64(key))}>
           {truncate(showKey(fromBase64(key)), KEY_LENGTH_MAX)}
         </a>
       ))}
-      {keys.length > KEYS_MAX && <span>and {showNumber(keys.length - KEYS_MAX)} more</span>}
+      {hiddenCount > 0 && (
+        <button
+          type="button"
+          onClick={() => {
+            shownCount.value += KEYS_FURTHER;
+          }}
+        >
+          Show {hiddenCount > KEYS_FURTHER && `${KEYS_FURTHER} of `}
+          {showNumber(hiddenCount)} more
+        </button>
+      )}
       <span class="steps">
         <ConfirmButton
           isDestructive
@@ -63,7 +130,7 @@ function Row({ lease, onRevoke }: { lease: Lease; onRevoke: () => Promise<unknow
               ? 'No keys are attached to this lease.'
               : `The attached keys (${keys.length}) will be deleted.`
           }
-          onConfirm={onRevoke}
+          onConfirm={() => callGateway('lease/revoke', { ID })}
         />
       </span>
     </li>

@@ -1,6 +1,5 @@
 /** The services page: all registered services, or the instances of one, with their health. */
 
-import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import { ErrorAlert } from '../error-alert.tsx';
 import { showCount, showNumber, truncate } from '../format.ts';
@@ -9,7 +8,7 @@ import { readKey, showKey } from '../key-text.ts';
 import { keyLink } from '../keys/links.ts';
 import type { Lease } from '../lease-list.ts';
 import { navigate, route } from '../navigation.ts';
-import { Pager } from '../pager.tsx';
+import { firstOnPage, Pager } from '../pager.tsx';
 import { usePolled } from '../polled.ts';
 import { linkTo } from '../route.ts';
 import { SearchForm } from '../search-form.tsx';
@@ -77,11 +76,10 @@ async function readPage(name: string, search: string, first: number) {
 }
 
 function Registry({ name, search }: { name: string; search: string }) {
-  const first = useSignal(0);
-  const page = usePolled(POLL_MS, () => readPage(name, search, first.value));
+  const page = usePolled(POLL_MS, () => readPage(name, search, firstOnPage(PAGE)));
   useEffect(() => {
     if (page.value.value !== undefined) void page.refresh();
-  }, [first.value]);
+  }, [firstOnPage(PAGE)]);
   const alert = <ErrorAlert text={page.errorMessage.value} />;
   if (page.value.value === undefined) return alert;
   const { rows, count, hasMore, leases } = page.value.value;
@@ -94,7 +92,7 @@ function Registry({ name, search }: { name: string; search: string }) {
         {hasMore && `Only the first ${showNumber(INSTANCES_MAX)} instances were read.`}
       </p>
       {count > 0 && <Table rows={rows} leases={leases} />}
-      <Pager first={first} size={PAGE} count={count} />
+      <Pager size={PAGE} count={count} />
       <p class="quiet">
         {count === 0 ? (
           <>

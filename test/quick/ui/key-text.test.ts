@@ -9,6 +9,9 @@ t.test('a displayed key parses back to the same bytes', async (t) => {
   const keys: readonly (readonly [string, Uint8Array])[] = [
     ['app/été', new TextEncoder().encode('app/été')],
     ['a\\\\b', new TextEncoder().encode('a\\b')],
+    ['an end\\x20', new TextEncoder().encode('an end ')],
+    ['\\x20a\\x20\\x20b\\xc2\\xa0c', new TextEncoder().encode(' a  b\u00a0c')],
+    ['\\xff\\x20', bytes(0xff, 0x20)],
     ['a\\x0ab', new TextEncoder().encode('a\nb')],
     ['é\\xe2\\x80\\xaeb\\xc2\\x9b', new TextEncoder().encode('é\u202eb\u009b')],
     ['\\xff\\x00k', bytes(0xff, 0, 0x6b)],
