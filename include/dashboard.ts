@@ -22,6 +22,8 @@ export type ClusterView = {
   readonly zoneWarnings?: readonly string[];
   /** Omitted if no reachable member has a backup target. */
   readonly backup?: BackupView;
+  /** The arguments with which a new member backs up as the others do. Omitted like `backup`. */
+  readonly backupFlags?: readonly string[];
 };
 
 /** The state of continuous backup, as reported by the member that runs it. */
@@ -71,6 +73,8 @@ export type MemberView = {
   /** Entries that are committed on some member but not yet applied on this one. */
   readonly lag?: number;
   readonly version?: string;
+  /** The size of the store's file, including its free pages. */
+  readonly fileBytes?: number;
   /** Database bytes in use, and the quota (0 for none). */
   readonly inUseBytes?: number;
   readonly quotaBytes?: number;

@@ -1,10 +1,12 @@
 /** The RBAC page: users with their roles, and roles with their permissions. */
 
+import { useSignal } from '@preact/signals';
 import { ActionButton, ActionForm } from './action-controls.tsx';
-import { callGateway, fromBase64, toBase64 } from './api-client.ts';
+import { callGateway, fromBase64 } from './api-client.ts';
 import { ConfirmButton } from './confirm-button.tsx';
 import { ErrorAlert } from './error-alert.tsx';
 import { compare, prefixEnd, readKey, showKey, showName } from './key-text.ts';
+import { rangeOf } from './keys/folder.ts';
 import { usePolled } from './polled.ts';
 
 const POLL_MS = 5_000;
@@ -113,6 +115,7 @@ function Switch({ access: { isEnabled, users } }: { access: Access }) {
 
 function UserRow({ user, roles }: { user: User; roles: readonly Role[] }) {
   const { name } = user;
+  const isChangingPassword = useSignal(false);
   const names = new Set(['root', ...roles.map((role) => role.name)]);
   const others = [...names].filter((role) => !user.roles.includes(role));
   return (
@@ -147,6 +150,15 @@ function UserRow({ user, roles }: { user: User; roles: readonly Role[] }) {
           </select>
           <button type="submit">Grant role</button>
         </ActionForm>
+        <button
+          type="button"
+          aria-expanded={isChangingPassword.value}
+          onClick={() => {
+            isChangingPassword.value = !isChangingPassword.value;
+          }}
+        >
+          Change password
+        </button>
         <ConfirmButton
           isDestructive
           label="Delete"
@@ -154,6 +166,16 @@ function UserRow({ user, roles }: { user: User; roles: readonly Role[] }) {
           onConfirm={() => callGateway('auth/user/delete', { name })}
         />
       </span>
+      {isChangingPassword.value && (
+        <Form
+          fields={['password']}
+          action="Set password"
+          onSubmit={async ({ password }) => {
+            await callGateway('auth/user/changepw', { name, password });
+            isChangingPassword.value = false;
+          }}
+        />
+      )}
     </li>
   );
 }
@@ -179,21 +201,55 @@ function RoleRow({ role: { name, permissions } }: { role: Role }) {
           onConfirm={() => callGateway('auth/role/delete', { role: name })}
         />
       </span>
-      <Form
-        fields={['key prefix']}
-        choices={['READWRITE', 'READ', 'WRITE']}
-        action="Grant"
-        onSubmit={({ 'key prefix': prefix = '', choice }) => {
-          const key = readKey(prefix);
-          const perm = {
-            permType: choice,
-            key: toBase64(key),
-            range_end: toBase64(prefixEnd(key)),
-          };
-          return callGateway('auth/role/grant', { name, perm });
-        }}
-      />
+      <GrantForm name={name} />
     </li>
+  );
+}
+
+/** Renders the form that grants a role a permission on a prefix, or on all keys. */
+function GrantForm({ name }: { name: string }) {
+  const isAll = useSignal(false);
+  return (
+    <ActionForm
+      class="row"
+      onSubmit={async (values, form) => {
+        const { permType, prefix = '' } = values;
+        await callGateway('auth/role/grant', {
+          name,
+          perm: { permType, ...rangeOf(readKey(prefix)) },
+        });
+        empty(form, values);
+        isAll.value = false;
+      }}
+    >
+      <select name="permType" aria-label="Permission type">
+        {['READWRITE', 'READ', 'WRITE'].map((type) => (
+          <option key={type} value={type}>
+            {type.toLowerCase()}
+          </option>
+        ))}
+      </select>
+      {/* A disabled field is not submitted, and the empty prefix covers all keys. */}
+      <input
+        name="prefix"
+        {...PLAIN}
+        aria-label="Grant: key prefix"
+        placeholder="key prefix"
+        required
+        disabled={isAll.value}
+      />
+      <label class="check">
+        <input
+          type="checkbox"
+          checked={isAll.value}
+          onChange={({ currentTarget }) => {
+            isAll.value = currentTarget.checked;
+          }}
+        />{' '}
+        all keys
+      </label>
+      <button type="submit">Grant</button>
+    </ActionForm>
   );
 }
 
@@ -202,15 +258,15 @@ function showRange(key: string, rangeEnd: string | undefined): string {
   const first = fromBase64(key);
   if (rangeEnd === undefined) return showKey(first);
   const end = fromBase64(rangeEnd);
-  if (compare(end, prefixEnd(first)) === 0) {
-    return first.length === 0 ? 'all keys' : `${showKey(first)}…`;
-  }
+  // A zero byte is the smallest key, and as an end it means that there is none.
+  const zero = Uint8Array.of(0);
+  if (compare(first, zero) <= 0 && compare(end, zero) === 0) return 'all keys';
+  if (compare(end, prefixEnd(first)) === 0) return `${showKey(first)}…`;
   return `${showKey(first)} to ${showKey(end)}`;
 }
 
 type FormProps = {
   readonly fields: readonly string[];
-  readonly choices?: readonly string[];
   readonly action: string;
   readonly onSubmit: (values: Readonly<Record<string, string>>) => Promise<unknown>;
 };
@@ -226,7 +282,7 @@ const SECRET = { type: 'password', autocomplete: 'new-password' } as const;
 const PLAIN = { type: 'text', autocomplete: 'off' } as const;
 
 /** Renders a one-line form. */
-function Form({ fields, choices = [], action, onSubmit }: FormProps) {
+function Form({ fields, action, onSubmit }: FormProps) {
   return (
     <ActionForm
       class="row"
@@ -235,15 +291,6 @@ function Form({ fields, choices = [], action, onSubmit }: FormProps) {
         empty(form, values);
       }}
     >
-      {choices.length > 0 && (
-        <select name="choice" aria-label="Permission type">
-          {choices.map((choice) => (
-            <option key={choice} value={choice}>
-              {choice.toLowerCase()}
-            </option>
-          ))}
-        </select>
-      )}
       {fields.map((field) => (
         <input
           key={field}
@@ -251,7 +298,7 @@ function Form({ fields, choices = [], action, onSubmit }: FormProps) {
           {...(field === 'password' ? SECRET : PLAIN)}
           aria-label={`${action}: ${field}`}
           placeholder={field}
-          required={field !== 'key prefix'}
+          required
         />
       ))}
       <button type="submit">{action}</button>

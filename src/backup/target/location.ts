@@ -40,6 +40,15 @@ export function parseLocation(label: string, text: string): TargetLocation {
   };
 }
 
+/** Returns the text that `parseLocation` parses to this location. */
+export function formatLocation(location: TargetLocation): string {
+  if (location.kind === 'directory') return location.path;
+  const query = new URLSearchParams();
+  if (location.endpoint !== undefined) query.set('endpoint', location.endpoint);
+  if (location.region !== undefined) query.set('region', location.region);
+  return query.size === 0 ? location.url : `${location.url}?${query}`;
+}
+
 /** Validates the URL of an S3 server, and returns its origin. @throws BackupError */
 export function parseS3Endpoint(label: string, text: string): string {
   const url = URL.canParse(text) ? new URL(text) : undefined;

@@ -14,6 +14,7 @@ import { listAlarms } from '../../base/alarms.ts';
 import { fullPlacement, hasPlacement, voterRecords, zoneWarnings } from '../../base/placement.ts';
 import { backupViewOf } from '../../client/operations/backup-view.ts';
 import { ClusterMonitor, type MonitoredNode } from '../../client/operations/cluster-monitor.ts';
+import { labelsOf } from '../../client/operations/node-rates.ts';
 import { roundTripsOf, statusRows } from '../../client/operations/status-rows.ts';
 import { formatEndpoint, parseEndpoint } from '../../client/routing/endpoint.ts';
 import { RpcError } from '../calls/call.ts';
@@ -167,7 +168,7 @@ export class ClusterPage {
       .flatMap(({ status }) => status ?? [])
       .sort((a, b) => b.appliedIndex - a.appliedIndex);
     return {
-      ...(backup === undefined ? {} : { backup }),
+      ...(backup === undefined ? {} : { backup, backupFlags: backupFlagsOf(nodes) }),
       ...(isPlaced && { zoneWarnings: zoneWarnings(this.#voters) }),
       nodeId,
       clusterId: clusterId.toString(16),
@@ -192,6 +193,18 @@ export class ClusterPage {
 /** Per-member timeout. It is short so that an unreachable member does not delay the whole view. */
 const REQUEST_TIMEOUT_MS = LIVE_TIMEOUT_MS;
 
+/** Includes the recipients, because a member without them would write plaintext backups. */
+function backupFlagsOf(nodes: readonly MonitoredNode[]): readonly string[] {
+  return ['target', 'recipients'].flatMap((label) => {
+    const value = nodes
+      .flatMap(({ sample }) =>
+        sample ? labelsOf(sample, 'kvorum_backup_settings_info', label) : [],
+      )
+      .find((each) => each !== '');
+    return value === undefined ? [] : [`--backup-${label}`, value];
+  });
+}
+
 function memberView(
   { status, work, requests }: MonitoredNode,
   row: ReturnType<typeof statusRows>[number],
@@ -207,6 +220,7 @@ function memberView(
     applied: status.appliedIndex,
     lag: row.lag ?? 0,
     version: status.version,
+    fileBytes: status.dbSizeBytes,
     inUseBytes: status.dbSizeInUseBytes,
     quotaBytes: status.quotaBytes,
     ...(status.isCopy && { readOnly: 'copy' }),

@@ -4,6 +4,7 @@
  * - `PUT /ui/leader?to=ID`: transfers leadership to the member with that etcd ID.
  * - `GET /ui/member`: lists the etcd IDs of all learners, including those that await promotion.
  * - `PUT /ui/member?at=HOST:PORT[&replace=ID]`: adds a member, optionally replacing another.
+ * - `PUT /ui/defragment?at=HOST:PORT`: defragments the store of the member at that address.
  * - `PUT /ui/log?level=LEVEL`: sets the log level of all members.
  */
 
@@ -11,6 +12,7 @@ import type { MemberChange } from '../../../include/client.ts';
 import { GrpcCode } from '../../../include/gateway.ts';
 import { LOG_LEVELS } from '../../../include/log.ts';
 import { FrameType } from '../../../include/rpc.ts';
+import { DURATION_MS_MAX } from '../../base/go-duration.ts';
 import { parseEndpoint } from '../../client/routing/endpoint.ts';
 import { RpcError } from '../calls/call.ts';
 import { memberIdOf } from '../calls/member-id.ts';
@@ -70,6 +72,26 @@ export function setLevel(
     const endpoints = (await findAddresses()).map((place) => parseEndpoint(place));
     await Promise.all(
       endpoints.map((place) => channels.request(place, request, node.timeoutMs, caller)),
+    );
+  });
+}
+
+/** Defragments one of the members that `findAddresses` returns, and responds when it is done. */
+export function defragment(
+  node: NodeClient,
+  channels: MemberChannels,
+  exchange: Exchange,
+  findAddresses: () => Promise<readonly string[]>,
+): Promise<void> {
+  return handleAsRoot(node, exchange, async (parameters, caller) => {
+    const at = parameters.get('at') ?? '';
+    if (!(await findAddresses()).includes(at))
+      throw new RpcError(GrpcCode.InvalidArgument, `no reachable member has the address "${at}"`);
+    await channels.request(
+      parseEndpoint(at),
+      { type: FrameType.Defragment },
+      DURATION_MS_MAX,
+      caller,
     );
   });
 }

@@ -18,7 +18,7 @@ import { handleLimits } from './limits-page.ts';
 import { LivePage } from './live-page.ts';
 import { createLoadPage } from './load-page.ts';
 import type { MemberChannels } from './member-channels.ts';
-import { addMember, listLearners, moveLeader, setLevel } from './member-pages.ts';
+import { addMember, defragment, listLearners, moveLeader, setLevel } from './member-pages.ts';
 import { filePages } from './page-files.ts';
 import { respondJson } from './respond-json.ts';
 import { handleTimes } from './times-page.ts';
@@ -47,9 +47,10 @@ export function createUiPages({ node, channels, streams, siblings, faults }: UiS
   const isSecure = node.clientScheme === 'https';
   const get = (handle: Page['handle']): Page => ({ methods: ['GET'], handle });
   const put = (handle: Page['handle']): Page => ({ methods: ['PUT'], handle });
+  const findAddresses = (): Promise<readonly string[]> => cluster.findAddresses();
   const handleLog = (exchange: Exchange): void => {
     if (exchange.method === 'GET') void cluster.handleLog(exchange);
-    else void setLevel(node, channels, exchange, () => cluster.findAddresses());
+    else void setLevel(node, channels, exchange, findAddresses);
   };
   const handleMember = (exchange: Exchange): void =>
     void (exchange.method === 'GET' ? listLearners : addMember)(node, exchange);
@@ -72,6 +73,7 @@ export function createUiPages({ node, channels, streams, siblings, faults }: UiS
       '/ui/limits',
       { methods: ['GET', 'PUT', 'DELETE'], handle: (each) => void handleLimits(node, each) },
     ],
+    ['/ui/defragment', put((each) => void defragment(node, channels, each, findAddresses))],
     ['/ui/leader', put((exchange) => void moveLeader(node, exchange))],
     ['/ui/member', { methods: ['GET', 'PUT'], handle: handleMember }],
     ['/ui/session', put((exchange) => handleSession(exchange, isSecure))],

@@ -8,6 +8,7 @@ export type Member = {
   readonly ID: string;
   readonly name?: string;
   readonly peerURLs: readonly string[];
+  readonly clientURLs?: readonly string[];
   readonly isLearner?: boolean;
   /** True if the member did not respond to the node that serves the page. */
   readonly isDown?: boolean;

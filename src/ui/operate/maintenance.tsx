@@ -1,8 +1,10 @@
-/** Alarms and compaction. */
+/** Alarms, compaction and defragmentation. */
 
-import { callGateway } from '../api-client.ts';
+import type { MemberView } from '../../../include/dashboard.ts';
+import { callGateway, sendPut } from '../api-client.ts';
 import { ConfirmButton } from '../confirm-button.tsx';
 import { showBytes, showNumber } from '../format.ts';
+import { memberName } from '../member-names.ts';
 import { displayName, type SectionProps } from './cluster.ts';
 
 export function Maintenance({ cluster, isStale }: SectionProps) {
@@ -33,7 +35,40 @@ export function Maintenance({ cluster, isStale }: SectionProps) {
           />
         </section>
       </div>
+      <h2>Defragmentation</h2>
+      <p>Defragmentation returns the free space in a member's store file to the file system.</p>
+      <ul class="rows">
+        {cluster.view.members.map((member) => (
+          <StoreFile key={member.address} member={member} />
+        ))}
+      </ul>
     </>
+  );
+}
+
+function StoreFile({ member }: { member: MemberView }) {
+  const { address, fileBytes, inUseBytes = 0 } = member;
+  const inUse = showBytes(inUseBytes);
+  return (
+    <li>
+      <strong class="cell">{memberName(member)}</strong>
+      {fileBytes === undefined ? (
+        <span class="quiet">The file's size is unknown, because the member does not respond.</span>
+      ) : (
+        <>
+          <span>
+            The file has {showBytes(fileBytes)}, of which {inUse} are in use.
+          </span>
+          <span class="steps">
+            <ConfirmButton
+              label="Defragment"
+              effect={`The member keeps serving, and needs ${inUse} of free disk space meanwhile.`}
+              onConfirm={() => sendPut(`defragment?${new URLSearchParams({ at: address })}`)}
+            />
+          </span>
+        </>
+      )}
+    </li>
   );
 }
 

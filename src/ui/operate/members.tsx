@@ -1,9 +1,10 @@
 /** Lists the members, with the actions that change the membership or the leader. */
 
+import { shellLine } from '../../base/shell-word.ts';
 import { callGateway, sendPut } from '../api-client.ts';
 import { ConfirmButton } from '../confirm-button.tsx';
 import { showName } from '../key-text.ts';
-import { addressOf, displayName, type Member, type SectionProps } from './cluster.ts';
+import { addressOf, type Cluster, displayName, type Member, type SectionProps } from './cluster.ts';
 import { NewMember } from './new-member.tsx';
 
 const JOINING = 'The new member joins as a learner and becomes a voter once it has caught up';
@@ -13,17 +14,28 @@ function hasStarted({ name = '' }: Member): boolean {
   return name !== '';
 }
 
-/**
- * Returns the command that starts a member at an address.
- *
- * @param members the members that it can contact to join
- */
-function startCommand(members: readonly Member[], address: string): string {
+/** Returns the command that starts a member at an address, with the others' port and backups. */
+function startCommand({ members, view }: Cluster, address: string): string {
   const join = members.filter((member) => member.isLearner !== true).map(addressOf);
-  return showName(`kvorum serve --join ${join.join()} --listen ${address} --data-dir DIRECTORY`);
+  return shellLine([
+    ...['kvorum', 'serve', '--join', join.join(), '--listen', address],
+    ...['--client-port', clientPortOf(members, address), '--data-dir', 'DIRECTORY'],
+    ...(view.backupFlags ?? []),
+  ]);
 }
 
-export function Members({ cluster: { members, leader } }: SectionProps) {
+/** Returns the members' client port, or a placeholder if a member has it on the same host. */
+function clientPortOf(members: readonly Member[], address: string): string {
+  const hostOf = (place: string): string => place.replace(/:\w+$/, '');
+  const portsOf = ({ clientURLs = [] }: Member): string[] =>
+    clientURLs.flatMap((url) => /:(\d+)$/.exec(url)?.[1] ?? []);
+  const [port] = members.flatMap(portsOf);
+  const neighbours = members.filter((member) => hostOf(addressOf(member)) === hostOf(address));
+  return port === undefined || neighbours.flatMap(portsOf).includes(port) ? 'CLIENT_PORT' : port;
+}
+
+export function Members({ cluster }: SectionProps) {
+  const { members, leader } = cluster;
   const voters = members.filter(({ isLearner }) => isLearner !== true);
   return (
     <>
@@ -48,7 +60,7 @@ export function Members({ cluster: { members, leader } }: SectionProps) {
             {!hasStarted(member) && (
               <p class="start">
                 Not started yet. Run this command on its host: <br />
-                <code>{startCommand(members, addressOf(member))}</code>
+                <code>{startCommand(cluster, addressOf(member))}</code>
               </p>
             )}
           </li>
@@ -63,7 +75,11 @@ export function Members({ cluster: { members, leader } }: SectionProps) {
       <p class="quiet">
         You can also start a new member at HOST:PORT directly. It joins automatically:
         <br />
-        <code>{startCommand(members, 'HOST:PORT')}</code>
+        <code>{startCommand(cluster, 'HOST:PORT')}</code>
+      </p>
+      <p class="quiet">
+        Replace the words in capitals. Add any TLS flags and further backup flags of the other
+        members.
       </p>
     </>
   );

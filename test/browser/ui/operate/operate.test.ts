@@ -4,6 +4,7 @@ import t from 'tap';
 import { needsBrowser, openBrowser, openPage } from '../../../support/browser.ts';
 import { NodeProcess, runCommand } from '../../../support/cluster/processes.ts';
 import { startGateways } from '../../../support/conformance/servers.ts';
+import { freePorts } from '../../../support/free-ports.ts';
 import { until } from '../../../support/wait.ts';
 
 t.setTimeout(420_000);
@@ -90,9 +91,12 @@ t.test('each operation describes its effect and runs once confirmed', needsBrows
     await raft.getByText(`node-${next} is the leader`).waitFor();
 
     // Run the command that the page shows.
-    const args = command.replace('DIRECTORY', 'new').split(' ').slice(1);
+    const [clientPort] = await freePorts(1);
+    const filled = command.replace('DIRECTORY', 'new').replace('CLIENT_PORT', `${clientPort}`);
+    const args = filled.split(' ').slice(1);
     const started = new NodeProcess(args, cluster.directory).endWith(t);
-    await started.logged('node started');
+    await started.logged('gateway started');
+    t.equal((await fetch(`http://127.0.0.1:${clientPort}/ui/`)).status, 200);
     await row(`node-${id}`).getByText('voter', { exact: true }).waitFor();
     await raft
       .getByTitle(/^\(joint\): term/)
