@@ -11,7 +11,6 @@ import { columnsOf, Logs } from '../log-drawing.tsx';
 import { nodeName, readClusterView } from '../member-names.ts';
 import { unreachableSinceMs } from '../node-state.ts';
 import { usePolled } from '../polled.ts';
-import { useAction } from '../use-action.ts';
 import { Faults } from './faults.tsx';
 import { leaderOf, RaftHistory } from './history.ts';
 import { type InjectFaults, injectFaults } from './inject-faults.ts';
@@ -46,8 +45,14 @@ export function LiveRaft() {
   useEffect(() => listen(newest, errorMessage), []);
   useEffect(() => play(playing, shown), []);
   const chosen = useSignal<number | undefined>(undefined);
-  const { run, errorMessage: faultError } = useAction();
-  const onBreak: InjectFaults = (...faults) => void run(() => injectFaults(...faults));
+  const faultError = useSignal('');
+  // Not an Action, which would drop a repair while the fault that it ends delays the page's polls.
+  const onBreak: InjectFaults = (...faults) => {
+    faultError.value = '';
+    injectFaults(...faults).catch((cause: Error) => {
+      faultError.value = cause.message;
+    });
+  };
   const view = shown.value;
   if (view === undefined) return <main>{<ErrorAlert text={errorMessage.value} />}</main>;
   const isNow = playing.speed.value === undefined;

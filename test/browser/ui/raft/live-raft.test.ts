@@ -110,9 +110,17 @@ t.test('the live Raft page runs the tour and injects faults', needsBrowser(), as
   await t.test('member and link faults can be injected and cleared by keyboard', async (t) => {
     const member = (state: string) => page.getByRole('button', { name: `node-3: ${state}` });
     await member('').press('Enter');
+    const resumed = Promise.withResolvers<void>();
+    const respondLate = async (route: Route): Promise<void> => {
+      const response = await route.fetch();
+      await resumed.promise;
+      await route.fulfill({ response });
+    };
+    await page.route('**/ui/faults*', respondLate, { times: 1 });
     await press('Freeze');
     await member('frozen').waitFor();
     await press('Resume');
+    resumed.resolve();
     await member('follower').or(member('leader')).waitFor();
     await page
       .getByRole('button', { name: 'Disconnect the link between node-0 and node-3' })
