@@ -44,6 +44,7 @@ import { countKeys } from '../reads/count.ts';
 import { boundsOf, isSingleKey } from '../reads/key-range.ts';
 import { isWithin, liveRecord, visibleParts } from '../reads/live-keys.ts';
 import { readRange } from '../reads/range.ts';
+import { scanSome } from '../reads/scan-some.ts';
 import { type StepBudget, type Steps, visitsOf, yieldIfSpent } from '../reads/steps.ts';
 import { CountCache } from '../state/count-cache.ts';
 import { createQuotaTable, type QuotaTable } from '../state/quota-table.ts';
@@ -64,7 +65,14 @@ import {
   runPut,
   type TxnPath,
 } from './txn.ts';
-import { beginWrite, findInBounds, finishWrite, put, removeKey } from './write-transaction.ts';
+import {
+  beginWrite,
+  type FoundKey,
+  findInBounds,
+  finishWrite,
+  put,
+  removeKey,
+} from './write-transaction.ts';
 
 /** ByteMap.countSome examines one unflushed write per this many keys that it may count. */
 const COUNTS_PER_KEY = 32;
@@ -128,12 +136,15 @@ function keysLeftAfter(state: StoreState, request: TxnRequest, keysMax: number):
 function keysLeftAfterOp(state: StoreState, op: TxnOp, keysMax: number): number {
   if (op.kind === OpKind.Txn) return keysLeftAfter(state, op.request, keysMax);
   if (op.kind === OpKind.Put || isSingleKey(op.request)) return keysMax;
-  const left = keysLeftAfterRange(state, Table.Keys, op.request, keysMax);
-  if (op.kind === OpKind.DeleteRange && left >= 0 && state.quotaTable.quotas.length > 0) {
-    const found = findInBounds(state, boundsOf(op.request), keysMax);
-    if (withinQuotaStep(state, found).length < found.length) return -1;
+  if (op.kind === OpKind.DeleteRange) {
+    // Counting a few keys takes more searches than scanning them, and quotas need the records.
+    const found: FoundKey[] = [];
+    const budget = { state: () => state, visitsLeft: keysMax + 1, heldBytes: 0 };
+    scanSome(budget, Table.Keys, boundsOf(op.request), (key, record) => found.push([key, record]));
+    return withinQuotaStep(state, found).length < found.length ? -1 : budget.visitsLeft - 1;
   }
-  const isHistorical = op.kind === OpKind.Range && op.request.revision > 0;
+  const left = keysLeftAfterRange(state, Table.Keys, op.request, keysMax);
+  const isHistorical = op.request.revision > 0;
   return isHistorical ? keysLeftAfterRange(state, Table.Tombstones, op.request, left) : left;
 }
 
