@@ -27,8 +27,8 @@ export const TLS_HANDSHAKE_STEPS_MAX = 4;
 /** Milliseconds between checks for changed TLS files. */
 export const TLS_RELOAD_MS = 1_000;
 
-/** Maximum bytes of a file with certificate revocation lists. */
-export const CRL_FILE_BYTES_MAX = 64 * 1024 * 1024;
+/** Maximum bytes of a CRL file, about 350,000 entries. Parsing takes 15 times as much memory. */
+export const CRL_FILE_BYTES_MAX = 16 * 1024 * 1024;
 
 /** The server name (SNI) that a peer sends to select the peer TLS settings. */
 export const PEER_SERVER_NAME = 'peer.kvorum.internal';
