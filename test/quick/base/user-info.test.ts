@@ -17,6 +17,6 @@ t.test('a syntax error in a config file gives the line without quoting it', asyn
   const path = join(temporaryDirectory(t), 'etcd.yaml');
   writeFileSync(path, 'name: a\ndiscovery-password: hunter2: x\n');
   const message = await configOf([`--config-file=${path}`]).then(String, String);
-  t.match(message, /at line 2/);
+  t.match(message, /etcd\.yaml:2: invalid YAML/);
   t.notMatch(message, 'hunter2');
 });
