@@ -55,14 +55,13 @@ export function useAction(): Action {
     failure.value = undefined;
     try {
       await work();
-      await refreshAll();
       return true;
     } catch (cause) {
       failure.value = { cause: cause as Error, ...(control.isShown && { control }) };
-      void refreshAll();
       return false;
     } finally {
       isRunning.value = false;
+      void refreshAll();
     }
   };
   return { run, isRunning, errorMessage };

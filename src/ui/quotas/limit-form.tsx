@@ -1,7 +1,7 @@
 /** The form that sets a quota or a rate limit. */
 
 import { useSignal } from '@preact/signals';
-import { useEffect, useRef } from 'preact/hooks';
+import { useLayoutEffect, useRef } from 'preact/hooks';
 import type { LimitsView } from '../../../include/dashboard.ts';
 import { ActionForm } from '../action-controls.tsx';
 import { getJson, sendPut, toBase64 } from '../api-client.ts';
@@ -49,7 +49,7 @@ export function LimitForm({ draft: { kind, target: given }, view, onClose }: Lim
   const present = useSignal(given === undefined ? {} : levelsOf(view, kind, given));
   const typed = useSignal<Levels>({});
   const field = useRef<HTMLInputElement>(null);
-  useEffect(() => field.current?.focus(), []);
+  useLayoutEffect(() => field.current?.focus(), []);
   const levels = { ...present.value, ...typed.value };
   const submit = async (values: Record<string, string>): Promise<void> => {
     const latest = levelsOf(await getJson<LimitsView>('limits'), kind, target.value);
