@@ -2,19 +2,14 @@
  * The web UI's session cookie, which holds the token when authentication is enabled. To prevent
  * CSRF, the cookie is scoped to `/ui/` and accepted only on same-origin requests. SameSite blocks
  * other sites, but not pages served from another port of the same host.
- *
- * The web UI obtains a token with Authenticate, like any client, and submits it here once.
  */
 
-import { type ForwardedPrincipal, TOKEN_BYTES_MAX } from '../../../include/rpc.ts';
+import type { ForwardedPrincipal } from '../../../include/rpc.ts';
 import { principalFromToken } from '../calls/principal.ts';
 import { isCrossOrigin } from './access-rules.ts';
-import { type Exchange, respondText, respondWith } from './exchange.ts';
+import type { Exchange } from './exchange.ts';
 
 const NAME = 'kvorum';
-
-/** Matches the characters that any kind of token can contain. */
-const TOKEN = /^[\w.=+/-]*$/;
 
 /** Returns the token in the session cookie, but only for a same-origin request under `/ui/`. */
 export function cookieToken(exchange: Pick<Exchange, 'header' | 'path'>): string | undefined {
@@ -33,13 +28,9 @@ export function cookiePrincipal(exchange: Exchange): ForwardedPrincipal | undefi
   return principalFromToken(cookieToken(exchange), exchange.header('authorization'));
 }
 
-/** Handles `PUT /ui/session`: sets the cookie to the `authorization` token, or clears it. */
-export function handleSession(exchange: Exchange, isSecure: boolean): void {
-  const token = exchange.header('authorization') ?? '';
-  if (token.length > TOKEN_BYTES_MAX || !TOKEN.test(token)) {
-    return respondText(exchange, 400, 'the Authorization header is not a valid token\n');
-  }
+/** Returns the `set-cookie` header that stores a token, or clears the cookie if it is empty. */
+export function cookieHeader(token: string, isSecure: boolean): string {
   const age = token === '' ? '; Max-Age=0' : '';
   const rules = `Path=/ui/; HttpOnly; SameSite=Strict${isSecure ? '; Secure' : ''}${age}`;
-  respondWith(exchange, 204, { 'set-cookie': `${NAME}=${token}; ${rules}` }, '');
+  return `${NAME}=${token}; ${rules}`;
 }

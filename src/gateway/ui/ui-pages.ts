@@ -6,7 +6,6 @@
 import { NO_NODE } from '../../../include/node.ts';
 import { FrameType } from '../../../include/rpc.ts';
 import type { NodeClient } from '../calls/node-client.ts';
-import { handleSession } from '../http/cookie.ts';
 import { type Exchange, respondText, respondWith } from '../http/exchange.ts';
 import type { Page, Pages } from '../monitoring/pages.ts';
 import type { Siblings } from '../threads/siblings.ts';
@@ -21,6 +20,7 @@ import type { MemberChannels } from './member-channels.ts';
 import { addMember, defragment, listLearners, moveLeader, setLevel } from './member-pages.ts';
 import { filePages } from './page-files.ts';
 import { respondJson } from './respond-json.ts';
+import { handleSession } from './session-page.ts';
 import { handleTimes } from './times-page.ts';
 import { handleUsage } from './usage-page.ts';
 
@@ -44,7 +44,6 @@ export function createUiPages({ node, channels, streams, siblings, faults }: UiS
 } {
   const cluster = new ClusterPage(node, channels);
   const live = new LivePage(node, channels, faults?.view);
-  const isSecure = node.clientScheme === 'https';
   const get = (handle: Page['handle']): Page => ({ methods: ['GET'], handle });
   const put = (handle: Page['handle']): Page => ({ methods: ['PUT'], handle });
   const findAddresses = (): Promise<readonly string[]> => cluster.findAddresses();
@@ -76,7 +75,7 @@ export function createUiPages({ node, channels, streams, siblings, faults }: UiS
     ['/ui/defragment', put((each) => void defragment(node, channels, each, findAddresses))],
     ['/ui/leader', put((exchange) => void moveLeader(node, exchange))],
     ['/ui/member', { methods: ['GET', 'PUT'], handle: handleMember }],
-    ['/ui/session', put((exchange) => handleSession(exchange, isSecure))],
+    ['/ui/session', put((exchange) => void handleSession(node, exchange))],
   ]);
   if (faults !== undefined) {
     pages.set(

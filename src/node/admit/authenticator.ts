@@ -8,7 +8,7 @@
 
 import { randomBytes, timingSafeEqual } from 'node:crypto';
 import { AuthAction, CLUSTER, type Identity, type Principal } from '../../../include/kvstore.ts';
-import { Role } from '../../../include/node.ts';
+import { NO_NODE, Role } from '../../../include/node.ts';
 import {
   ErrorCode,
   type ForwardedPrincipal,
@@ -20,12 +20,13 @@ import {
 } from '../../../include/rpc.ts';
 import type { Timer } from '../../base/clock.ts';
 import { BCRYPT_COST, Passwords } from '../../base/passwords/passwords.ts';
+import { digestOf } from '../../base/token-digest.ts';
 import { encodeCommand } from '../../rpc/codecs/command.ts';
 import type { Connection } from '../../rpc/connections/connection.ts';
 import type { AuditTrail } from '../audit/connection-audit.ts';
 import type { Jwt, VerifiedToken } from '../identity/jwt.ts';
 import { Logins } from '../identity/logins.ts';
-import { digestOf, TOKEN_TICKS, TOKEN_TTL_MS, TokenExpiry } from '../identity/token-expiry.ts';
+import { TOKEN_TICKS, TOKEN_TTL_MS, TokenExpiry } from '../identity/token-expiry.ts';
 import type { Member } from '../member/member.ts';
 import { NO_FLOW_CONTROL, type Responder } from '../respond/responder.ts';
 import type { ClientResponder } from './client-responder.ts';
@@ -159,7 +160,11 @@ export class Authenticator {
   resolveToken(token: string, then: OnAuthenticated, reject: (code: ErrorCode) => void): void {
     if (token.length > TOKEN_BYTES_MAX) return reject(ErrorCode.InvalidAuthToken);
     const { jwt } = this.#options;
-    if (jwt !== undefined) return this.#resolveJwt(jwt, token, then, reject);
+    if (jwt === undefined) this.#resolveStored(token, then, reject);
+    else this.#resolveJwt(jwt, token, then, reject);
+  }
+
+  #resolveStored(token: string, then: OnAuthenticated, reject: (code: ErrorCode) => void): void {
     const digest = digestOf(token);
     const isValid = (): boolean => this.#ownerOf(digest) !== undefined;
     const found = this.#ownerOf(digest);
@@ -182,7 +187,11 @@ export class Authenticator {
       const { auth } = this.#member.store;
       const rejection = proof && auth.checkUser(proof.identity);
       if (proof !== undefined && rejection === 0) {
-        then(proof.identity, () => jwt.isValid(proof, clock.wallMs()));
+        const accept = (isStored = (): boolean => true): void =>
+          then(proof.identity, () => jwt.isValid(proof, clock.wallMs()) && isStored());
+        if (proof.isRevocable)
+          this.#resolveStored(token, (_, isStored) => accept(isStored), reject);
+        else accept();
       } else reject(rejection || ErrorCode.InvalidAuthToken);
       this.#member.schedulePump();
     };
@@ -218,30 +227,42 @@ export class Authenticator {
     const identity = { user, authRevision, isVouchedFor: false };
     const end = (rejection: ErrorCode | 0): void => {
       if (rejection !== 0) responder.reject(id, rejection, undefined);
-      else if (wantsToken) this.#grantToken(responder, id, identity);
+      else if (wantsToken) this.#grantToken(responder, id, identity, login.isRevocable === true);
       else this.#completeLogin(responder, id, identity);
     };
     const origin = responder.isGateway ? login.origin : responder.origin;
     this.#logins.check({ user, password, origin }, (then) => this.#catchUp(then), end);
   }
 
-  /**
-   * Issues a token. A stored token is valid on every member once its entry is applied. A follower
-   * forwards the grant, or redirects the client, only after it has verified the password.
-   */
-  #grantToken(responder: ClientResponder, id: number, identity: Identity): void {
+  #grantToken(
+    responder: ClientResponder,
+    id: number,
+    identity: Identity,
+    isRevocable: boolean,
+  ): void {
     const { jwt } = this.#options;
-    if (jwt !== undefined) {
-      void jwt.sign(identity, this.#member.options.clock.wallMs()).then((token = '') => {
-        const { user, authRevision } = identity;
-        if (token === '') responder.reject(id, ErrorCode.InvalidAuthManagement, undefined);
-        else this.#respond(responder, id, { user, authRevision, token, secret: NO_SECRET });
-      });
-      return;
-    }
+    const random = randomBytes(TOKEN_RANDOM_BYTES).toString('base64url');
+    if (jwt === undefined) return this.#storeToken(responder, id, identity, random);
+    // Without a leader nothing can be stored, and an operator needs to log in all the more.
+    const isStored = isRevocable && this.#member.raft.leader !== NO_NODE;
+    const nowMs = this.#member.options.clock.wallMs();
+    void jwt.sign(identity, nowMs, isStored ? random : undefined).then((token = '') => {
+      const { user, authRevision } = identity;
+      if (token === '') responder.reject(id, ErrorCode.InvalidAuthManagement, undefined);
+      else if (!isStored)
+        this.#respond(responder, id, { user, authRevision, token, secret: NO_SECRET });
+      else if (!this.#member.isStopped) this.#storeToken(responder, id, identity, token);
+      this.#member.schedulePump();
+    });
+  }
+
+  /**
+   * Stores a token, which is valid on every member once its entry is applied. A follower forwards
+   * the grant, or redirects the client, only after it has verified the password.
+   */
+  #storeToken(responder: ClientResponder, id: number, identity: Identity, token: string): void {
     const { raft } = this.#member;
     const { proposer } = this.#member.writes;
-    const token = randomBytes(TOKEN_RANDOM_BYTES).toString('base64url');
     const { user, authRevision } = identity;
     const digest = digestOf(token);
     const body = { action: AuthAction.TokenGrant, user, authRevision, digest } as const;

@@ -6,7 +6,6 @@
  * Limit: tracks as many tokens as the store holds (TOKENS_MAX).
  */
 
-import { createHash } from 'node:crypto';
 import { type Auth, AuthAction, CLUSTER } from '../../../include/kvstore.ts';
 import { NO_NODE, type NodeId, Role, type Term } from '../../../include/node.ts';
 import { FrameType, type LoggedCommand, type MemberReport } from '../../../include/rpc.ts';
@@ -29,11 +28,6 @@ export type TokenExpiryOptions = {
   readonly propose: (command: LoggedCommand) => void;
   readonly report: (to: NodeId, report: MemberReport) => void;
 };
-
-/** Returns the SHA-256 digest under which the store keeps a token. */
-export function digestOf(token: string): Buffer {
-  return createHash('sha256').update(token).digest();
-}
 
 /** Tracks token use and expiry on one member. */
 export class TokenExpiry {

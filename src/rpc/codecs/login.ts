@@ -11,6 +11,7 @@ import {
   type AsRequest,
   type ForwardedPrincipal,
   FrameType,
+  type LoginCredentials,
   LoginMethod,
   type LoginRequest,
 } from '../../../include/rpc.ts';
@@ -40,7 +41,7 @@ const ORIGIN = f.longText(
   "From a gateway, its client's address, so that failed logins throttle only that client",
 );
 
-export const LOGIN = f.variant<LoginRequest, 'method'>('method', {
+const CREDENTIALS = f.variant<LoginCredentials, 'method'>('method', {
   [LoginMethod.Password]: [
     'Password',
     {
@@ -60,6 +61,15 @@ export const LOGIN = f.variant<LoginRequest, 'method'>('method', {
     { address: f.longText('address', 'The host of its peer address'), port: f.u16('port') },
   ],
 });
+
+export const LOGIN: f.Field<LoginRequest> = f.join(
+  CREDENTIALS,
+  f.trailingFlags<'isRevocable'>(
+    ['isRevocable'],
+    'modes',
+    'Absent if 0. 1: store the token even if it is a JWT',
+  ),
+);
 
 export const LOGIN_REPLY = f.record({
   authRevision: f.u64('auth revision', 'The revision at which the credentials were verified'),
