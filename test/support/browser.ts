@@ -1,6 +1,12 @@
 /** A real browser for web UI tests: the Chromium found in PATH. */
 
-import { type Browser, chromium, type Page } from 'playwright-core';
+import {
+  type Browser,
+  type BrowserContext,
+  type BrowserContextOptions,
+  chromium,
+  type Page,
+} from 'playwright-core';
 import type { Test } from 'tap';
 import { findProgram, needsAll, type SkipOptions } from './requirements.ts';
 
@@ -27,10 +33,20 @@ export async function openBrowser(t: Test, args: string[] = []): Promise<Browser
  * Opens a page in a fresh browser context, and closes it when the test ends. A page error, an
  * injected script or a cross-origin request fails the test.
  */
-export async function openPage(t: Test, browser: Browser, address: string): Promise<Page> {
-  const context = await browser.newContext();
+export async function openPage(
+  t: Test,
+  browser: Browser,
+  address: string,
+  options: BrowserContextOptions = {},
+): Promise<Page> {
+  const context = await browser.newContext(options);
   t.teardown(() => context.close());
   context.setDefaultTimeout(PATIENCE_MS);
+  return openTab(t, context, address);
+}
+
+/** Like `openPage`, in a context that exists. Its tabs share their cookies. */
+export async function openTab(t: Test, context: BrowserContext, address: string): Promise<Page> {
   const page = await context.newPage();
   page.on('pageerror', ({ message }) => t.fail(message));
   page.on('dialog', (dialog) => t.fail(`a script ran: ${dialog.message()}`));
