@@ -57,7 +57,7 @@ function commandsOf(loads: readonly string[]): string[] {
 t.test('get loads the client and the parser, but no server code or other command', async (t) => {
   const { loads } = await start(['get', 'a']);
   t.strictSame(commandsOf(loads), ['src/commands/keys/get.ts']);
-  t.ok(loads.includes('src/client/connect.ts'));
+  t.ok(loads.includes('src/client/create-client.ts'));
   t.ok(loads.includes('yargs'));
   t.strictSame(
     loads.filter((name) => /^src\/(server|node|kvstore|gateway|dns|etcd)\//.test(name)),

@@ -95,7 +95,7 @@ for (const [name, missed] of Object.entries(MISSED)) {
     await missed(from);
     await compact();
     heal();
-    await t.rejects(ended, /has been compacted.*\n.*--delete-extra/);
+    await t.rejects(ended, /has been compacted.* Run make-mirror again .*--delete-extra/);
   });
 }
 
