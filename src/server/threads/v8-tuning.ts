@@ -104,8 +104,11 @@ export function tuneV8(
   limits?: Limits,
   clock: Pick<Clock, 'after' | 'every'> = createSystemClock(),
 ): void {
-  clock.after(TUNING_DELAY_MS, () => {
-    const memoryBytes = memoryBudget(limits).pacedBytes;
+  const memoryBytes = memoryBudget(limits).pacedBytes;
+  // With less memory, the garbage of a burst right after the start could kill the server.
+  const delayMs =
+    Math.min(memoryBytes, detectMemoryBytes()) < SMALL_MEMORY_BYTES ? 0 : TUNING_DELAY_MS;
+  clock.after(delayMs, () => {
     const { responseBytesMax } = memoryBudget({ memoryBytes });
     const flags = runtimeFlags(memoryBytes);
     if (flags.length === 0) return;
