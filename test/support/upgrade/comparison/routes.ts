@@ -7,6 +7,7 @@ import { decode } from '../../../../src/etcd/protobuf/decode.ts';
 import { encode } from '../../../../src/etcd/protobuf/encode.ts';
 import { fromJson, toJson } from '../../../../src/etcd/protobuf/json.ts';
 import type { Method } from '../../../../src/etcd/protobuf/schema.ts';
+import { REFLECTION_METHODS } from '../../../../src/gateway/v3/reflection.ts';
 import { type ReleaseName, recordPath } from '../../released/releases.ts';
 import { ROOT } from '../releases.ts';
 import { type Noise, parseOutput } from './differences.ts';
@@ -127,6 +128,8 @@ export async function routeCases(release: ReleaseName): Promise<Case[]> {
 
 async function methodsByPath(): Promise<Map<string, Method>> {
   const methods = new Map<string, Method>();
+  // The older version of reflection has no schema file.
+  for (const method of REFLECTION_METHODS) methods.set(grpcPath(method), method as Method);
   for (const file of globSync(join(ROOT, 'src/etcd/schema/*.ts'))) {
     const services = Object.entries(await import(file)).filter(([name]) =>
       name.endsWith('Service'),
