@@ -53,7 +53,7 @@ export const BUFFER_WEIGHTS = {
 } as const;
 
 /**
- * Maximum bytes of requests that wait for their turn, across all gateway threads. Beyond it, the
+ * Maximum bytes of requests that wait for their turn, in each gateway thread. Beyond it, the
  * connection with the most has its newest call fail with `too many requests`. Scales with memory.
  */
 export const REQUESTS_QUEUED_BYTES_MAX: number = 256 * MIB;
@@ -123,7 +123,7 @@ export type MemoryBudget = {
   readonly unreadBytesMax: number;
   /** Free buffers that the node keeps for the next list. Its gateways together keep as much. */
   readonly pooledBytesMax: number;
-  /** Requests that wait for their turn on the client port (REQUESTS_QUEUED_BYTES_MAX). */
+  /** Waiting requests on the client port (REQUESTS_QUEUED_BYTES_MAX per thread). */
   readonly queuedBytesMax: number;
   /** Partly received requests on the client port (UNFINISHED_BYTES_MAX). */
   readonly unfinishedBytesMax: number;

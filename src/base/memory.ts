@@ -47,7 +47,7 @@ export function memoryBudget(
     watchesBytesMax: Math.min(WATCHES_BYTES_MAX, hard.watches),
     unreadBytesMax: partOf('unread', Math.min(UNREAD_BYTES_MAX, 2 * response)),
     clientsQueuedBytesMax: partOf('clientsQueued', CLIENTS_QUEUED_BYTES_MAX),
-    queuedBytesMax: partOf('queued', REQUESTS_QUEUED_BYTES_MAX),
+    queuedBytesMax: partOf('queued', Number.POSITIVE_INFINITY),
     unfinishedBytesMax: partOf('unfinished', UNFINISHED_BYTES_MAX),
     gatheredBytesMax: partOf('gathered', READS_BUFFERED_BYTES_MAX),
     logKeptBytesMax: partOf('logKept', LOG_KEPT_BYTES_MAX),
@@ -62,6 +62,11 @@ export function memoryBudget(
 /** Returns the limits without regard to `memory.high`. Only these may cut a client off. */
 export function hardMemoryBudget(limits: Pick<Limits, 'memoryBytes'> | undefined): MemoryBudget {
   return memoryBudget(limits, Number.POSITIVE_INFINITY);
+}
+
+/** Returns one gateway thread's limit on waiting requests. A connection has only one thread. */
+export function queuedBytesPerThread(budget: MemoryBudget, threadCount: number): number {
+  return Math.min(REQUESTS_QUEUED_BYTES_MAX, budget.queuedBytesMax / threadCount);
 }
 
 /** Divides the memory into the terms of the sum, in bytes. */

@@ -22,7 +22,7 @@ import {
 } from '../../../include/rpc.ts';
 import type { TlsNodeSettings } from '../../../include/tls.ts';
 import { assert } from '../../base/assert.ts';
-import { memoryBudget } from '../../base/memory.ts';
+import { memoryBudget, queuedBytesPerThread } from '../../base/memory.ts';
 import { countServed } from '../../base/served-count.ts';
 import { MemberClient, type MemberClientOptions } from '../../client/routing/member-client.ts';
 import type { ResponseHeader } from '../../etcd/schema/header.ts';
@@ -97,7 +97,7 @@ export class NodeClient extends MemberClient {
     this.scheduler = new Scheduler({
       clock: this.clock,
       protectedKeys: new ProtectedKeys(this.limits.protectedPrefixes),
-      queuedWorkMax: Math.max(this.memory.queuedBytesMax / threadCount, largestWork),
+      queuedWorkMax: Math.max(queuedBytesPerThread(this.memory, threadCount), largestWork),
       send: this.#sendNow,
     });
     this.peerScheme = usesPeerTls(tls) ? 'https' : 'http';

@@ -7,7 +7,7 @@ import {
   MEMORY_RUNTIME_BYTES,
   type MemoryBudget,
 } from '../../../include/memory.ts';
-import { hardMemoryBudget } from '../../../src/base/memory.ts';
+import { hardMemoryBudget, queuedBytesPerThread } from '../../../src/base/memory.ts';
 
 const MIB = 1024 * 1024;
 
@@ -46,4 +46,11 @@ t.test('the published sizes have the documented limits on responses', async (t) 
     return [responseBytesMax, unreadBytesMax].map((bytes) => Math.round(bytes / MIB));
   };
   t.strictSame([384, 512, 2_048].flatMap(limitsIn), [16, 32, 32, 64, 224, 256]);
+});
+
+t.test('gateway threads divide their queue only if memory is short', async (t) => {
+  const queueIn = (mib: number, threadCount: number): number =>
+    Math.round(queuedBytesPerThread(budgetOf(mib * MIB), threadCount) / MIB);
+  t.strictSame([queueIn(1_024, 1), queueIn(1_024, 2)], [86, 43]);
+  t.strictSame([queueIn(16_384, 1), queueIn(16_384, 3)], [256, 256]);
 });
