@@ -183,16 +183,15 @@ export class Authenticator {
     reject: (code: ErrorCode) => void,
   ): void {
     const { clock } = this.#member.options;
+    const checkUser = (proof: VerifiedToken, isStored = (): boolean => true): void => {
+      const rejection = this.#member.store.auth.checkUser(proof.identity);
+      if (rejection !== 0) reject(rejection);
+      else then(proof.identity, () => jwt.isValid(proof, clock.wallMs()) && isStored());
+    };
     const settle = (proof: VerifiedToken | undefined): void => {
-      const { auth } = this.#member.store;
-      const rejection = proof && auth.checkUser(proof.identity);
-      if (proof !== undefined && rejection === 0) {
-        const accept = (isStored = (): boolean => true): void =>
-          then(proof.identity, () => jwt.isValid(proof, clock.wallMs()) && isStored());
-        if (proof.isRevocable)
-          this.#resolveStored(token, (_, isStored) => accept(isStored), reject);
-        else accept();
-      } else reject(rejection || ErrorCode.InvalidAuthToken);
+      if (proof === undefined) reject(ErrorCode.InvalidAuthToken);
+      else if (!proof.isRevocable) checkUser(proof);
+      else this.#resolveStored(token, (_, isStored) => checkUser(proof, isStored), reject);
       this.#member.schedulePump();
     };
     const known = jwt.cached(token, clock.wallMs());

@@ -144,15 +144,17 @@ await t.test('one node', async (t) => {
   });
 });
 
-await t.test('a changed password ends the login of a JWT', async (t) => {
+await t.test('a changed password or a deleted user ends the login of a JWT', async (t) => {
   const { cluster, clientEndpoints } = await startGateways(t, 1, [...COST, jwtFlag(t)]);
   const root = await enableAuth(t, cluster.endpoints);
   await addUser(root, 'ann', 'app/', 'app0');
   const page = await openPage(t, browser, `http://${clientEndpoints[0]}/ui/`);
   await logIn(page, 'ann');
   await page.getByText('The cluster is healthy.').waitFor();
-  const passwordHash = await root.hashPassword('another', 4);
+  const passwordHash = await root.hashPassword(PASSWORD, 4);
   await root.changeAuth({ action: AuthAction.UserPassword, user: 'ann', passwordHash });
+  await logIn(page, 'ann');
+  await root.changeAuth({ action: AuthAction.UserDelete, user: 'ann' });
   await button(page, 'Log in').waitFor();
 });
 
