@@ -14,14 +14,17 @@ import { getHeapStatistics } from 'node:v8';
 import type { WatchEvent } from '../../../include/kvstore.ts';
 import {
   GATEWAY_WATCH_BYTES,
+  MEMORY_SPARE_BYTES,
   type MemoryBudget,
   REVISION_SPARE_BYTES,
   REVISION_UNCHECKED_BYTES,
   WATCHES_SPARE_BYTES,
 } from '../../../include/memory.ts';
+import { collectGarbage } from '../../base/collect-garbage.ts';
 import { payloadBytes } from '../../base/event-size.ts';
 import { detectMemoryBytes } from '../../base/memory.ts';
 import { anonymousBytes } from '../../base/memory-use.ts';
+import { COLLECTION_BYTES } from '../calls/budget.ts';
 
 /** The objects and field names with which one event is encoded. */
 const EVENT_BYTES = 384;
@@ -44,6 +47,7 @@ export class LargeRevision {
   /** The size of its keys and values. */
   sizeBytes = 0;
   #eventCount = 0;
+  #collectsAtBytes = 0;
   readonly #memory: MemoryBudget;
   readonly #isJson: boolean;
 
@@ -64,13 +68,29 @@ export class LargeRevision {
     if (encodedBytes <= REVISION_UNCHECKED_BYTES) return true;
     if (encodedBytes > (this.#isJson ? constants.MAX_STRING_LENGTH : GRPC_BYTES_MAX)) return false;
 
-    const usage = (isLast ? undefined : usages.get(events)) ?? measure();
+    const measured = usages.get(events);
+    let usage = (isLast ? undefined : measured) ?? measure();
+    const leaves = (spareBytes: number): boolean =>
+      this.#fits(encodedBytes, objectBytes, usage, spareBytes);
+    // Garbage counts as used, and an earlier revision leaves twice its size. It is collected at
+    // intervals near the limit, and before a cancellation, but at most once per fragment.
+    const spareBytes =
+      this.sizeBytes < this.#collectsAtBytes ? REVISION_SPARE_BYTES : MEMORY_SPARE_BYTES;
+    if (measured === undefined && events.length > 0 && !leaves(spareBytes)) {
+      this.#collectsAtBytes = this.sizeBytes + COLLECTION_BYTES;
+      collectGarbage();
+      usage = measure();
+    }
     usages.set(events, usage);
+    return leaves(REVISION_SPARE_BYTES);
+  }
+
+  #fits(encodedBytes: number, objectBytes: number, usage: Usage, spareBytes: number): boolean {
     const neededBytes = this.#isJson ? JSON_COPIES * encodedBytes : encodedBytes;
     const freeBytes = this.#limitBytes(encodedBytes) - usage.usedBytes;
     return (
-      neededBytes + REVISION_SPARE_BYTES <= freeBytes &&
-      (this.#isJson ? neededBytes : objectBytes) + REVISION_SPARE_BYTES <= usage.heapFreeBytes
+      neededBytes + spareBytes <= freeBytes &&
+      (this.#isJson ? neededBytes : objectBytes) + spareBytes <= usage.heapFreeBytes
     );
   }
 
