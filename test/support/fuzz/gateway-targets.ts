@@ -48,7 +48,7 @@ const splitter: Target = {
   read: (bytes) => {
     const split = new JsonSplitter();
     for (let offset = 0; offset < bytes.length; offset += 7) {
-      split.push(bytes.subarray(offset, offset + 7));
+      split.push(bytes.subarray(offset, offset + 7), () => true);
     }
     return true;
   },
