@@ -1,10 +1,11 @@
 /** The services page: all registered services, or the instances of one, with their health. */
 
 import { useEffect } from 'preact/hooks';
+import { shellLine } from '../../base/shell-word.ts';
 import { ErrorAlert } from '../error-alert.tsx';
 import { showCount, showNumber, truncate } from '../format.ts';
 import { HeadedTable } from '../headed-table.tsx';
-import { readKey, showKey } from '../key-text.ts';
+import { readKey, showKey, textOf } from '../key-text.ts';
 import { keyLink } from '../keys/links.ts';
 import type { Lease } from '../lease-list.ts';
 import { navigate, route } from '../navigation.ts';
@@ -96,7 +97,7 @@ function Registry({ name, search }: { name: string; search: string }) {
       <p class="quiet">
         {count === 0 ? (
           <>
-            To register one, run <code>kvorum service register {name || 'web'} --port 8080</code>.
+            To register one, run <code>{registerCommand(name)}</code>.
           </>
         ) : (
           'An instance is healthy while it renews its lease. It is removed when its health ' +
@@ -105,6 +106,12 @@ function Registry({ name, search }: { name: string; search: string }) {
       </p>
     </>
   );
+}
+
+/** @param name in the notation of keys; empty for an example */
+function registerCommand(name: string): string {
+  const service = textOf(readKey(name)) || 'web';
+  return shellLine(['kvorum', 'service', 'register', service, '--port', '8080']);
 }
 
 function ServiceTable({ rows, leases }: { rows: readonly Row[]; leases: Leases }) {

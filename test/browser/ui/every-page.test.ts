@@ -1,5 +1,6 @@
 /** Behaviour common to all pages of the web UI, in a real browser. */
 
+import { execFileSync } from 'node:child_process';
 import type { Page } from 'playwright-core';
 import t from 'tap';
 import type { ClusterView } from '../../../include/dashboard.ts';
@@ -71,6 +72,14 @@ t.test('every page of the web UI works in a browser', needsBrowser(), async (t) 
     await page.getByText('1 instance.').waitFor();
     await page.getByRole('link', { name: '10.0.0.2:80' }).click();
     await page.getByRole('heading', { name: 'services/web/10.0.0.2:80' }).waitFor();
+  });
+
+  await t.test("the command that registers a service quotes the service's name", async (t) => {
+    const name = "ann's $(echo web)\n\\1";
+    const page = await openPage(t, browser, `${address}#services?name=${encodeURIComponent(name)}`);
+    const command = await page.locator('code').innerText();
+    const words = String(execFileSync('sh', ['-c', `printf '%s,' ${command}`]));
+    t.equal(words, `kvorum,service,register,${name},--port,8080,`);
   });
 
   await t.test('a client is found by its load, blocked and unblocked', async (t) => {
