@@ -22,7 +22,7 @@ export type ClusterView = {
   readonly zoneWarnings?: readonly string[];
   /** Omitted if no reachable member has a backup target. */
   readonly backup?: BackupView;
-  /** The arguments with which a new member backs up as the others do. Omitted like `backup`. */
+  /** The arguments with which a new member backs up as this node does. Omitted like `backup`. */
   readonly backupFlags?: readonly string[];
 };
 

@@ -62,7 +62,7 @@ export async function metricsPage(): Promise<string> {
     checkedMs: 0,
   };
   const backup = {
-    config: { location: { kind: 'directory', url: '/', path: '/' } as const, recipients: [] },
+    target: '/',
     isActive: true,
     progress,
     error: 'failed',

@@ -71,6 +71,8 @@ export type GatewayOptions = NodeClientOptions & {
   readonly release?: EtcdRelease | undefined;
   /** Whether to serve the web UI at /ui/. */
   readonly hasUi?: boolean | undefined;
+  /** The member's backup flags, for the web UI's command that starts a new member. */
+  readonly backupFlags?: readonly string[];
   /** HTTP access rules. Defaults to DEFAULT_ACCESS. */
   readonly access?: AccessRules | undefined;
   /** Exports a trace span per sampled call. Tracing is off if omitted. */
@@ -112,7 +114,8 @@ export async function startGateway(options: GatewayOptions): Promise<Gateway> {
   const drain = siblings.share('drain', (): void => dispatcher.drain());
   const counted = { meters, traffic, healthCounts, siblings, streams };
   const operatorPages = createPages({ node, methods, release, drain, ...counted });
-  const sources = { node, streams, siblings, faults: options.faults };
+  const { faults, backupFlags } = options;
+  const sources = { node, streams, siblings, faults, backupFlags };
   const ui = options.hasUi
     ? createUiPages({ ...sources, channels: new MemberChannels(node, options) })
     : undefined;

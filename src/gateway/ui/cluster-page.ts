@@ -14,7 +14,6 @@ import { listAlarms } from '../../base/alarms.ts';
 import { fullPlacement, hasPlacement, voterRecords, zoneWarnings } from '../../base/placement.ts';
 import { backupViewOf } from '../../client/operations/backup-view.ts';
 import { ClusterMonitor, type MonitoredNode } from '../../client/operations/cluster-monitor.ts';
-import { labelsOf } from '../../client/operations/node-rates.ts';
 import { roundTripsOf, statusRows } from '../../client/operations/status-rows.ts';
 import { formatEndpoint, parseEndpoint } from '../../client/routing/endpoint.ts';
 import { RpcError } from '../calls/call.ts';
@@ -33,6 +32,7 @@ const FRESH_MS = 500;
 export class ClusterPage {
   readonly #node: NodeClient;
   readonly #channels: MemberChannels;
+  readonly #backupFlags: readonly string[];
   readonly #poller: ClusterMonitor;
   readonly #history: ActivityHistory;
   #roster: readonly MemberRecord[] = [];
@@ -40,7 +40,8 @@ export class ClusterPage {
   #view: Promise<ClusterView> | undefined;
   #polledAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(node: NodeClient, channels: MemberChannels) {
+  constructor(node: NodeClient, channels: MemberChannels, backupFlags: readonly string[] = []) {
+    this.#backupFlags = backupFlags;
     this.#channels = channels;
     this.#node = node;
     this.#history = new ActivityHistory(node.clock, () => this.#readMetrics());
@@ -168,7 +169,7 @@ export class ClusterPage {
       .flatMap(({ status }) => status ?? [])
       .sort((a, b) => b.appliedIndex - a.appliedIndex);
     return {
-      ...(backup === undefined ? {} : { backup, backupFlags: backupFlagsOf(nodes) }),
+      ...(backup === undefined ? {} : { backup, backupFlags: this.#backupFlags }),
       ...(isPlaced && { zoneWarnings: zoneWarnings(this.#voters) }),
       nodeId,
       clusterId: clusterId.toString(16),
@@ -192,18 +193,6 @@ export class ClusterPage {
 
 /** Per-member timeout. It is short so that an unreachable member does not delay the whole view. */
 const REQUEST_TIMEOUT_MS = LIVE_TIMEOUT_MS;
-
-/** Includes the recipients, because a member without them would write plaintext backups. */
-function backupFlagsOf(nodes: readonly MonitoredNode[]): readonly string[] {
-  return ['target', 'recipients'].flatMap((label) => {
-    const value = nodes
-      .flatMap(({ sample }) =>
-        sample ? labelsOf(sample, 'kvorum_backup_settings_info', label) : [],
-      )
-      .find((each) => each !== '');
-    return value === undefined ? [] : [`--backup-${label}`, value];
-  });
-}
 
 function memberView(
   { status, work, requests }: MonitoredNode,

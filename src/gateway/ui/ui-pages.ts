@@ -32,17 +32,19 @@ export type UiSources = {
   readonly siblings: Siblings;
   /** Fault injection for a development cluster; undefined disables it. */
   readonly faults: FaultSwitch | undefined;
+  readonly backupFlags: readonly string[] | undefined;
 };
 
 /** Web UI sections that have a direct URL, such as `/ui/keys`. */
 const NAMES = ['keys', 'services', 'clients', 'quotas', 'raft', 'operate', 'users'] as const;
 
 /** Creates the web UI's endpoints. `close` stops their polling and closes `channels`. */
-export function createUiPages({ node, channels, streams, siblings, faults }: UiSources): {
+export function createUiPages(sources: UiSources): {
   readonly pages: Pages;
   readonly close: () => void;
 } {
-  const cluster = new ClusterPage(node, channels);
+  const { node, channels, streams, siblings, faults, backupFlags } = sources;
+  const cluster = new ClusterPage(node, channels, backupFlags);
   const live = new LivePage(node, channels, faults?.view);
   const get = (handle: Page['handle']): Page => ({ methods: ['GET'], handle });
   const put = (handle: Page['handle']): Page => ({ methods: ['PUT'], handle });

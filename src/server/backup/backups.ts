@@ -94,7 +94,7 @@ export class Backups {
   families(): MetricFamily[] {
     const isActive = this.#feed?.member.raft.role === Role.Leader;
     const state = {
-      config: this.#data.config,
+      target: this.#data.config.location.url,
       isActive,
       progress: isActive ? this.#progress : undefined,
       error: isActive ? this.#uploadError() || this.#timelinesError : '',

@@ -1,8 +1,7 @@
 /** The metrics of continuous backup. `kvorum status` and the web UI read them too. */
 
-import type { BackupConfig, BackupProgress } from '../../../include/backup.ts';
+import type { BackupProgress } from '../../../include/backup.ts';
 import type { MetricFamily } from '../../../include/metrics.ts';
-import { formatLocation } from '../../backup/target/location.ts';
 import { counter, gauge } from '../../base/metrics.ts';
 
 /** A longer error is truncated in its label. The log has all of it. */
@@ -10,7 +9,7 @@ const ERROR_LENGTH_MAX = 600;
 
 /** The state of backups on one member. */
 export type BackupState = {
-  readonly config: Pick<BackupConfig, 'location' | 'recipients'>;
+  readonly target: string;
   readonly isActive: boolean;
   readonly progress: BackupProgress | undefined;
   /** Empty while backups work. */
@@ -22,7 +21,7 @@ export type BackupState = {
 
 /** Returns the metrics of a member that has a backup target. @param nowMs monotonic */
 export function backupFamilies(state: BackupState, nowMs: number): MetricFamily[] {
-  const { config, isActive, progress, error, retentionError, failureCount } = state;
+  const { target, isActive, progress, error, retentionError, failureCount } = state;
   const ageOf = (timeMs: number | undefined) =>
     timeMs === undefined ? [] : Math.max(0, nowMs - timeMs) / 1_000;
   const errorSamples = (text: string) =>
@@ -31,21 +30,8 @@ export function backupFamilies(state: BackupState, nowMs: number): MetricFamily[
       : [{ labels: [['error', text.slice(0, ERROR_LENGTH_MAX)] as const], value: 1 }];
   return [
     gauge('kvorum_backup_info', 'Always 1; the label is the backup target.', [
-      { labels: [['target', config.location.url]], value: 1 },
+      { labels: [['target', target]], value: 1 },
     ]),
-    gauge(
-      'kvorum_backup_settings_info',
-      'Always 1; the labels are the values of `--backup-target` and `--backup-recipients`.',
-      [
-        {
-          labels: [
-            ['target', formatLocation(config.location)],
-            ['recipients', config.recipients.join()],
-          ],
-          value: 1,
-        },
-      ],
-    ),
     gauge('kvorum_backup_active', 'Whether this member runs the backups.', isActive),
     gauge('kvorum_backup_failing', 'Whether backups on this member are failing.', error !== ''),
     gauge(

@@ -5,6 +5,7 @@ import type { AccessRules } from '../../../include/gateway.ts';
 import type { Log } from '../../../include/log.ts';
 import type { NodeId } from '../../../include/node.ts';
 import type { ServerAddresses, ServerConfig, ServerUrl } from '../../../include/server.ts';
+import { formatLocation } from '../../backup/target/location.ts';
 import { startThread } from '../../base/thread.ts';
 import type { Advertised } from '../../gateway/calls/node-client.ts';
 import type { ListenAddress } from '../../gateway/connections/listen.ts';
@@ -86,6 +87,7 @@ async function createGateway(
     listens,
     access: accessRulesOf(config),
     advertised: advertisedBy(config),
+    backupFlags: backupFlagsOf(config),
     stateVersion: node.stateVersion,
     electionMs: config.electionMs,
     bcryptCost: config.auth.bcryptCost,
@@ -110,6 +112,14 @@ function accessRulesOf(config: ServerConfig): AccessRules {
 function advertisedBy(config: ServerConfig): Advertised | undefined {
   if (config.publishes !== 'always' || config.name === undefined) return undefined;
   return { name: config.name, clientUrls: formatUrls(config.advertiseClientUrls) };
+}
+
+/** Includes the recipients, because a member without them would write plaintext backups. */
+function backupFlagsOf({ backup }: ServerConfig): string[] {
+  if (backup === undefined) return [];
+  const flags = ['--backup-target', formatLocation(backup.location)];
+  if (backup.recipients.length > 0) flags.push('--backup-recipients', backup.recipients.join());
+  return flags;
 }
 
 async function createDns(

@@ -29,6 +29,8 @@ t.test('routine administration needs no command line', needsBrowser(), async (t)
     const words = String(execFileSync('sh', ['-c', `printf '%s\\n' ${command}`])).split('\n');
     t.strictSame(words.slice(-5, -1), backups);
     t.equal(`127.0.0.1:${words[words.indexOf('--client-port') + 1]}`, clientEndpoints[0]);
+    const metrics = await (await fetch(`http://${clientEndpoints[0]}/metrics`)).text();
+    t.notMatch(metrics, recipient, 'metrics, which need no login, do not have the key');
   });
 
   await t.test('a password is changed, and a role is granted all keys', async (t) => {
