@@ -72,7 +72,10 @@ for (const event of ['restore', 'force', "restore from etcd's format"]) {
       await Promise.all([top.printed('restored'), health.complained('restored')]);
     await health.printed('cluster is healthy');
     for (const { ended } of mirrors) {
-      t.match(await ended, { exitCode: 1, err: /restored.* Run make-mirror again .*--delete-extra/ });
+      t.match(await ended, {
+        exitCode: 1,
+        err: /restored.* Run make-mirror again .*--delete-extra/,
+      });
     }
     for (const { ended } of isTraceable ? ending : [...ending, ...following]) {
       t.match(await ended, { exitCode: /^[1-9]/, err: /restored|session expired/ });
