@@ -206,8 +206,8 @@ export class SimCluster {
     const member = this.#all.get(to);
     if (member?.node === undefined) return;
     checkSnapshotNeeded(
-      { raft, rejections: this.#all.get(raft.id)!.rejections },
-      { raft: member.node.member.raft, rejections: member.rejections },
+      { raft, rejections: this.#all.get(raft.id)!.options.rejections },
+      { raft: member.node.member.raft, rejections: member.options.rejections },
     );
   }
 
@@ -235,6 +235,7 @@ export class SimCluster {
       network,
       safety: this.safety,
       mutationHooks,
+      rejections: { logs: new Map(), replies: new Map() },
       id,
       cluster: isInitialMember ? this.#initialCluster : { ...this.#initialCluster, nodes: [] },
       random: fork(),

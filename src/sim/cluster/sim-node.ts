@@ -78,6 +78,8 @@ export type SimNodeOptions = {
   /** Replaces the simulator's usual store limits. */
   readonly storeLimits?: StoreLimits;
   readonly mutationHooks: MutationHooks;
+  /** Shared with the member's duplicates, whose replies a leader takes for the member's own. */
+  readonly rejections: Rejections;
 };
 
 /** How a process crashes. */
@@ -129,7 +131,6 @@ export class SimNode {
   failsFlush = false;
   /** True if it will never run again, because it was removed or its machine is lost. */
   isGone = false;
-  readonly rejections: Rejections = { logs: new Map(), replies: new Map() };
   readonly disk: FaultDisk;
   readonly #home: MemoryLocation;
   readonly directory: SimDirectory;
@@ -446,7 +447,7 @@ export class SimNode {
     member.receive = (message) => {
       world.trace.line(host.name, () => formatMessage(message));
       receive(message);
-      recordRejections(this.rejections, member.raft, message);
+      recordRejections(this.options.rejections, member.raft, message);
     };
   }
 
