@@ -97,6 +97,12 @@ export class Cluster {
     clearTimeout(hammer);
   }
 
+  /** Pauses or resumes all nodes. */
+  signalAll(signal: 'SIGSTOP' | 'SIGCONT'): void {
+    // `Child.kill` would mark a node as killed, and so hide its log if it crashes later.
+    for (const child of this.#children) if (child?.isRunning) process.kill(child.pid, signal);
+  }
+
   /** Stops all nodes gracefully. */
   async stopAll(): Promise<void> {
     await Promise.all(this.#children.map((_, slot) => this.endNode(slot, 'SIGTERM')));

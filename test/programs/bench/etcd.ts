@@ -17,7 +17,10 @@ import {
 import type { SystemName } from './wires.ts';
 
 /** Far more than a run writes, so that the space quota (2 GiB by default) has no effect. */
-const QUOTA_BYTES = 8 * 1024 * 1024 * 1024;
+export const QUOTA_BYTES = 8 * 1024 * 1024 * 1024;
+
+/** Releases without the v2 API ignore this variable, but would reject the flag. */
+export const ENABLE_V2: NodeJS.ProcessEnv = { ETCD_ENABLE_V2: 'true' };
 
 /** The etcd on PATH. */
 export const INSTALLED: Installation = { name: 'etcd', file: 'etcd' };
@@ -50,8 +53,7 @@ export function createEtcd({ name, file }: Installation): System {
 
     command: (layout, slot) => {
       const args = etcdFlags(layout, slot, 'new', QUOTA_BYTES);
-      // Releases without the v2 API ignore the variable, but would reject the flag.
-      return { file, args, env: { ETCD_ENABLE_V2: 'true' } };
+      return { file, args, env: ENABLE_V2 };
     },
 
     compact: (layout, slot, revision) => etcdctl(file, layout, slot, compaction(revision)),
@@ -100,7 +102,17 @@ export function etcdFlags(
 }
 
 /**
- * Returns a command for the etcdctl next to the etcd executable, or else the one on PATH.
+ * Returns the tool next to an etcd executable, or else the one on PATH. etcd 3.4 has no etcdutl, and
+ * its etcdctl does that work.
+ */
+export function toolOf(file: string, tool: 'etcdctl' | 'etcdutl'): string {
+  const beside = join(dirname(file), tool);
+  if (existsSync(beside)) return beside;
+  return spawnSync(tool, ['version']).error === undefined ? tool : 'etcdctl';
+}
+
+/**
+ * Returns a command for the etcdctl of an etcd executable.
  *
  * @param slot the node to connect to
  */
@@ -110,11 +122,9 @@ export function etcdctl(
   slot: number,
   words: readonly string[],
 ): Command {
-  const beside = join(dirname(file), 'etcdctl');
   const endpoint = `127.0.0.1:${layout.clientPorts[slot]}`;
   const args = ['--endpoints', endpoint, ...words];
-  const tool = existsSync(beside) ? beside : 'etcdctl';
-  return { file: tool, args, env: { ETCDCTL_API: '3' } };
+  return { file: toolOf(file, 'etcdctl'), args, env: { ETCDCTL_API: '3' } };
 }
 
 /** Calls a node's JSON gateway. */

@@ -1,4 +1,4 @@
-/** Builds and runs go-client/main.go, which needs Debian's golang-go and golang-etcd-server-dev. */
+/** Builds the Go programs and runs go-client. They need Debian's golang-go and golang-etcd-server-dev. */
 
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
@@ -50,17 +50,23 @@ export const QUIET: readonly GoLoad[] = ['put', 'get', 'keep-alive'].map((op) =>
   return { op, clientCount: 1, prefix: KUBERNETES_LEASES_PREFIX, keyCount: 1, pauseMs: 20 };
 });
 
-/** Returns undefined if Go or etcd's client is missing. */
-export async function buildGenerator({ options, directory }: Bench): Promise<RunGo | undefined> {
-  const program = join(directory, 'go-client');
-  const source = join(import.meta.dirname, 'go-client', 'main.go');
+/** Builds the Go program in a folder. Returns its path, or undefined if Go or a library is missing. */
+export async function buildProgram(bench: Bench, folder: string): Promise<string | undefined> {
+  const program = join(bench.directory, folder);
   try {
-    await buildGo(source, program);
+    await buildGo(join(import.meta.dirname, folder), program);
+    return program;
   } catch (error) {
     progress(`skipping the Go client; install golang-go and golang-etcd-server-dev: ${error}`);
     return undefined;
   }
-  const { keyCount, valueBytes } = options;
+}
+
+/** Returns undefined if Go or etcd's client is missing. */
+export async function buildGenerator(bench: Bench): Promise<RunGo | undefined> {
+  const program = await buildProgram(bench, 'go-client');
+  if (program === undefined) return undefined;
+  const { keyCount, valueBytes } = bench.options;
   return async ({ etcdPorts }, { connectionCount, loads: given }, windowMs) => {
     const endpoints = etcdPorts.map((port) => `127.0.0.1:${port}`);
     const loads = given.map((load) => ({ prefix: 'go/', keyCount, valueBytes, ...load }));

@@ -1,7 +1,4 @@
-/**
- * The member that the part `large-store` measures, and the learner that joins it. kvorum runs as
- * `kvorum etcd`, so that both systems get the same flags and the same requests.
- */
+/** The member that the part `large-store` measures, and the learner that joins it. */
 
 import { rmSync } from 'node:fs';
 import type { Etcd3 } from 'etcd3';
@@ -9,9 +6,9 @@ import { until } from '../../support/wait.ts';
 import { type Bench, sleep } from './bench.ts';
 import type { Cluster } from './cluster.ts';
 import { DiskGroup } from './disk-group.ts';
+import { serverCommand } from './drop-in.ts';
 import { createEtcd, etcdctl, etcdFlags, INSTALLED, post, urlOf } from './etcd.ts';
 import { createClient } from './grpc-client.ts';
-import { command } from './kvorum.ts';
 import { createMemoryGroup, type MemoryGroup } from './memory-group.ts';
 import type { Options } from './options.ts';
 import { podKey } from './pods.ts';
@@ -153,14 +150,12 @@ export class LargeMember {
 
 /** @param groups the cgroup in which each slot starts, if it has one at that time */
 function createSystem(options: Options, name: SystemName, groups: readonly MemoryGroup[]): System {
-  const etcd = options.etcds.find((each) => each.name === name);
-  const binary = name === 'baseline' ? options.baseline : options.binary;
   return {
     ...createEtcd({ ...INSTALLED, name }),
     command: (layout, slot) => {
       const known = { ...layout, peerPorts: layout.peerPorts.slice(0, slot + 1) };
       const flags = etcdFlags(known, slot, slot === MEMBER ? 'new' : 'existing', QUOTA_BYTES);
-      const server = etcd ? { ...etcd, args: flags } : command({ binary }, ['etcd', ...flags], []);
+      const server = serverCommand(options, name, flags);
       const [file, ...args] = [...(groups[slot]?.enter ?? []), server.file, ...server.args];
       return { file, args, env: {} };
     },

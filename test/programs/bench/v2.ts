@@ -9,10 +9,11 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { type Bench, progress, sleep } from './bench.ts';
 import type { Cluster } from './cluster.ts';
+import { urlOf } from './etcd.ts';
 import { gatewayServes } from './go-generator.ts';
 import { cpuMicros } from './proc.ts';
 import { inTurn, median } from './rounds.ts';
-import type { SystemName } from './wires.ts';
+import { isKvorum, type SystemName } from './wires.ts';
 
 const run = promisify(execFile);
 
@@ -55,13 +56,25 @@ const SETTLE_MS = 300;
 export async function measureV2(bench: Bench): Promise<V2Row[]> {
   if (!isThere('wrk')) return [];
   const clusters: Cluster[] = [];
-  for (const system of bench.options.systems)
-    clusters.push(await bench.startCluster(system, 'gateways'));
-  for (const cluster of clusters) await Promise.all(cluster.etcdPorts.map(gatewayServes));
+  for (const system of bench.options.systems) {
+    const cluster = await bench.startCluster(system, 'gateways');
+    await Promise.all(cluster.etcdPorts.map(gatewayServes));
+    if (await servesV2(cluster)) {
+      clusters.push(cluster);
+    } else {
+      console.log(`${system} has no v2 API, so the v2 rows leave it out.`);
+      bench.destroyCluster(cluster);
+    }
+  }
   const rows: V2Row[] = [];
   for (const load of ['sets', 'gets'] as const) rows.push(await measureLoad(bench, clusters, load));
   for (const cluster of clusters) bench.destroyCluster(cluster);
   return rows;
+}
+
+/** Returns false for etcd 3.6 and later. kvorum must serve the API, so it is not probed. */
+export async function servesV2({ system, etcdPorts }: Cluster): Promise<boolean> {
+  return isKvorum(system.name) || (await fetch(`${urlOf(etcdPorts[0])}/v2/keys/`)).ok;
 }
 
 async function measureLoad(bench: Bench, clusters: readonly Cluster[], load: Load): Promise<V2Row> {

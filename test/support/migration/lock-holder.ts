@@ -8,7 +8,7 @@ import type { Site } from './site.ts';
 
 export async function startLockHolder(t: Pick<Test, 'teardown'>, site: Site, login = ['', '']) {
   const program = join(site.directory, 'lock-holder');
-  await buildGo(join(import.meta.dirname, 'lock-holder/main.go'), program);
+  await buildGo(join(import.meta.dirname, 'lock-holder'), program);
   const files = Object.values(site.files('app'));
   const child = new Child([program, site.urls('etcd').join(), ...files, ...login]).endWith(t);
   const find = (pattern: RegExp): string[] =>
