@@ -21,6 +21,7 @@ import { createKvorum } from './kvorum.ts';
 import { measureLargeStore } from './large-store.ts';
 import { measureManyWatches } from './many-watches.ts';
 import { measureMigration } from './migration.ts';
+import { measureOperations } from './operations.ts';
 import { type Options, type Part, readOptions, USAGE } from './options.ts';
 import { measureRestart } from './restart.ts';
 import { measureRunningCost } from './running-cost.ts';
@@ -120,6 +121,7 @@ async function measureAll(bench: Bench): Promise<void> {
   await measureLines(bench);
   await measureEvents(bench);
   const { parts } = bench.options;
+  if (parts.has('operations')) console.log(await measureOperations(bench));
   if (parts.has('continuous-backup')) console.log(await measureBackupCost(bench));
   if (parts.has('backup-memory')) console.log(await measureBackupMemory(bench));
   if (parts.has('migration')) console.log(await measureMigration(bench));

@@ -15,6 +15,7 @@ export const PARTS = [
   'v2',
   'failover',
   'restart',
+  'operations',
   'many-watches',
   'scattered',
   'defragment',
@@ -29,6 +30,7 @@ export type Part = (typeof PARTS)[number];
 
 /** Parts that run only if selected, because they need too much time or disk space. */
 const ASKED_PARTS: ReadonlySet<Part> = new Set([
+  'operations',
   'many-watches',
   'scattered',
   'continuous-backup',
@@ -60,10 +62,15 @@ export const USAGE = `usage: node test/programs/bench/main.ts [options]
   --memory-mib=COUNT    Memory limit of large-store's member, with its page cache (default: 2048)
   --stores=KIND,...     Stores for large-store (default: all): new; updated, whose keys were all
                         updated and compacted; throttled, the same with 3,000 reads per second
+  --operations=GLOB,... Operations or groups for the part operations (default: all); a name that
+                        matches none lists them
+  --size=COUNT          Run each operation at this size, instead of its own two sizes
+  --seed=NUMBER         Seed of the operations' keys and values (default: 1)
   --binary=PATH         Measure this kvorum binary instead of running src/main.ts with node
   --baseline=PATH       Also measure this kvorum binary, interleaved, in its own column
   --dir=PATH            Where to create the data directories (default: ${tmpdir()})
-  --windows=COUNT       Measured windows per row; an interval needs six (default: 6)
+  --windows=COUNT       Measured windows per row; an interval needs six (default: 6, and 4 for
+                        the part operations)
   --profile=DIR         Write CPU profiles of kvorum's nodes to DIR (ignored with --binary)
 `;
 
@@ -74,6 +81,21 @@ export type LargeStoreOptions = {
   readonly stores: readonly StoreKind[];
   /** How long the probe runs alone. */
   readonly quietMs: number;
+};
+
+/** The options of the part `operations`. */
+export type OperationsOptions = {
+  /** Globs for the names of operations and of their groups. */
+  readonly patterns: readonly string[];
+  /** Returns the sizes at which an operation runs. */
+  readonly sizesOf: (small: number) => number[];
+  readonly seed: number;
+  /** The load on a new cluster. A member tunes V8's compiler 3 seconds after its start. */
+  readonly clusterWarmupMs: number;
+  /** kvorum's unmeasured window before an operation's first size. */
+  readonly warmupMs: number;
+  readonly windowMs: number;
+  readonly windowCount: number;
 };
 
 /** What to measure, and for how long. */
@@ -106,6 +128,7 @@ export type Options = {
   /** Bytes in use in kvorum's store for the part `defragment`. */
   readonly defragmentBytes: number;
   readonly largeStore: LargeStoreOptions;
+  readonly operations: OperationsOptions;
 };
 
 /**
@@ -124,6 +147,9 @@ export function readOptions(args: string[]): Options | undefined {
       keys: { type: 'string' },
       'memory-mib': { type: 'string' },
       stores: { type: 'string', default: STORE_KINDS.join(',') },
+      operations: { type: 'string', default: '*' },
+      size: { type: 'string' },
+      seed: { type: 'string', default: '1' },
       system: { type: 'string', default: 'both' },
       etcd: { type: 'string', default: 'etcd' },
       binary: { type: 'string' },
@@ -135,6 +161,7 @@ export function readOptions(args: string[]): Options | undefined {
   });
   if (values.help) return undefined;
   const { quick } = values;
+  const size = values.size === undefined ? undefined : readCount('size', values.size);
   const asked = readSystems(values.system);
   const etcds = asked.includes('etcd') ? findEtcds(values.etcd.split(',')) : [];
   return {
@@ -168,6 +195,15 @@ export function readOptions(args: string[]): Options | undefined {
       memoryMib: readCount('memory-mib', values['memory-mib'] ?? (quick ? '512' : '2048')),
       stores: readChoices('stores', values.stores, STORE_KINDS),
       quietMs: quick ? 2_000 : 15_000,
+    },
+    operations: {
+      patterns: values.operations.split(','),
+      sizesOf: (small) => (size === undefined && !quick ? [small, 10 * small] : [size ?? small]),
+      seed: readCount('seed', values.seed),
+      clusterWarmupMs: quick ? 0 : 3_500,
+      warmupMs: quick ? 0 : 450,
+      windowMs: quick ? 20 : 60,
+      windowCount: readCount('windows', values.windows ?? (quick ? '1' : '4')),
     },
   };
 }
