@@ -23,8 +23,7 @@ export function createV2({ state, change, entry }: StoreAccess): StoreV2 {
   const waits = new V2Waits(state);
   const reads = new V2Reads(state);
   const notifyChange: NotifyChange = (event, removed) => waits.notify(event, removed);
-  const isAwaited = (path: string): boolean => waits.has(path);
-  const context = () => ({ state: state(), notifyChange, isAwaited });
+  const context = () => ({ state: state(), notifyChange, waits });
   const isRemoving = (): boolean => state().v2.removal !== undefined;
   const settled = (): TreeContext => {
     assert(!isRemoving(), 'v2 entries and reads wait for a removal in progress');

@@ -179,20 +179,22 @@ export function replaceNode(
   before: V2Record | undefined,
   after: V2Record | undefined,
 ): void {
-  const { map, v2 } = state;
-  const endedMs = before?.expirationMs ?? 0;
-  const expirationMs = after?.expirationMs ?? 0;
-  if (endedMs !== expirationMs) {
-    if (endedMs !== 0) map.delete(Table.V2, expirationKey(state, endedMs, path));
-    if (expirationMs !== 0) map.put(Table.V2, expirationKey(state, expirationMs, path), NO_VALUE);
-    if (endedMs === v2.nextExpirationMs) v2.nextExpirationMs = undefined;
-    else if (expirationMs !== 0 && v2.nextExpirationMs !== undefined) {
-      v2.nextExpirationMs = Math.min(v2.nextExpirationMs, expirationMs);
-    }
-  }
+  moveExpiration(state, path, before?.expirationMs ?? 0, after?.expirationMs ?? 0);
   const key = nodeKey(state, path);
-  if (after === undefined) map.delete(Table.V2, key);
-  else map.put(Table.V2, key, encodeNode(state, after));
+  if (after === undefined) state.map.delete(Table.V2, key);
+  else state.map.put(Table.V2, key, encodeNode(state, after));
+}
+
+/** Replaces a node's entry in the expiration index. A time of 0 has no entry. */
+function moveExpiration(state: V2State, path: string, endedMs: number, expirationMs: number): void {
+  if (endedMs === expirationMs) return;
+  const { map, v2 } = state;
+  if (endedMs !== 0) map.delete(Table.V2, expirationKey(state, endedMs, path));
+  if (expirationMs !== 0) map.put(Table.V2, expirationKey(state, expirationMs, path), NO_VALUE);
+  if (endedMs === v2.nextExpirationMs) v2.nextExpirationMs = undefined;
+  else if (expirationMs !== 0 && v2.nextExpirationMs !== undefined) {
+    v2.nextExpirationMs = Math.min(v2.nextExpirationMs, expirationMs);
+  }
 }
 
 /**
@@ -207,13 +209,43 @@ export function scanLevel(
   visit: (path: string, record: V2Record) => boolean,
   afterPath = '',
 ): void {
-  const bounds = levelBounds(directory, levels);
-  const head = bounds.from.subarray(0, NODE_KEY_HEAD_BYTES);
-  const from =
-    afterPath === '' ? bounds.from : Buffer.concat([head, Buffer.from(`${afterPath}\0`)]);
-  map.scan(Table.V2, { ...bounds, from }, (key, record) =>
-    visit(key.toString('utf8', NODE_KEY_HEAD_BYTES), decodeNode(record)),
+  map.scan(Table.V2, levelBounds(directory, levels, afterPath), (key, record) =>
+    visit(pathOf(key), decodeNode(record)),
   );
+}
+
+/**
+ * Deletes the nodes that scanLevel would visit, without decoding them. Returns their keys.
+ * @param take receives the bytes of each path and value, and returns false to stop after that node
+ */
+export function deleteOnLevel(
+  state: V2State,
+  directory: string,
+  levels: number,
+  take: (sizeBytes: number) => boolean,
+  afterPath: string,
+): readonly Buffer[] {
+  const { map } = state;
+  // A scan may not change what it visits.
+  const keys: Buffer[] = [];
+  const expirationsMs: number[] = [];
+  const bounds = { ...levelBounds(directory, levels, afterPath), lends: true };
+  map.scan(Table.V2, bounds, (key, record) => {
+    keys.push(key);
+    expirationsMs.push(readCounter(record, 17));
+    return take(key.length - NODE_KEY_HEAD_BYTES + record.length - NODE_HEAD_BYTES);
+  });
+  for (let slot = 0; slot < keys.length; slot += 1) {
+    const key = keys[slot]!;
+    if (expirationsMs[slot] !== 0) moveExpiration(state, pathOf(key), expirationsMs[slot]!, 0);
+    map.delete(Table.V2, key);
+  }
+  return keys;
+}
+
+/** Returns the path in a node's key. */
+export function pathOf(key: Buffer): string {
+  return key.toString(undefined, NODE_KEY_HEAD_BYTES);
 }
 
 /** Returns the path and time of the node that expires next, or undefined if none expires. */
@@ -255,15 +287,18 @@ function boundsOfKind(kind: number): ScanBounds {
   return { from: Buffer.of(kind), to: Buffer.of(kind + 1), reverse: false };
 }
 
-function levelBounds(directory: string, levels: number): ScanBounds {
-  const prefix = directory === '/' ? '/' : `${directory}/`;
-  const from = Buffer.allocUnsafe(NODE_KEY_HEAD_BYTES + Buffer.byteLength(prefix));
-  from[0] = KIND.node;
-  from[1] = depthOf(directory) + levels;
-  from.write(prefix, NODE_KEY_HEAD_BYTES);
-  const to = Buffer.from(from);
-  to[to.length - 1] = SLASH + 1;
-  return { from, to, reverse: false };
+function levelBounds(directory: string, levels: number, afterPath: string): ScanBounds {
+  const keyOf = (text: string): Buffer => {
+    const key = Buffer.allocUnsafe(NODE_KEY_HEAD_BYTES + Buffer.byteLength(text));
+    key[0] = KIND.node;
+    key[1] = depthOf(directory) + levels;
+    key.write(text, NODE_KEY_HEAD_BYTES);
+    return key;
+  };
+  const stem = directory === '/' ? '' : directory;
+  const from = keyOf(afterPath === '' ? `${stem}/` : `${afterPath}\0`);
+  // The digit zero follows the slash in ASCII.
+  return { from, to: keyOf(`${stem}0`), reverse: false };
 }
 
 function nodeKey({ arena }: V2State, path: string): Buffer {

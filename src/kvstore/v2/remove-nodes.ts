@@ -13,18 +13,19 @@
 
 import { V2_EXPIRE_NODES_MAX, type V2Event } from '../../../include/kvstore.ts';
 import { hasRule } from '../records/replay-rules.ts';
-import { NO_VALUE } from '../records/revision.ts';
 import { saveV2Removal, type V2Removal } from '../records/v2-removal.ts';
 import type { StoreState } from '../state/store-state.ts';
 import { addEvent, eventAt } from '../state/v2-history.ts';
 import {
+  deleteOnLevel,
   findNode,
   nextExpiring,
+  pathOf,
   replaceNode,
-  scanLevel,
   type V2Record,
 } from '../state/v2-table.ts';
 import { toResponseNode } from './tree.ts';
+import type { V2Waits } from './waits.ts';
 
 /** A node counts once more against a step's budget per this many bytes of path and value. */
 const BYTES_PER_COST = 4_096;
@@ -39,8 +40,7 @@ export type NotifyChange = (event: V2Event, removed: readonly string[]) => void;
 export type TreeContext = {
   readonly state: StoreState;
   readonly notifyChange: NotifyChange;
-  /** Whether a client waits for a change of exactly this path. */
-  readonly isAwaited: (path: string) => boolean;
+  readonly waits: Pick<V2Waits, 'count' | 'has'>;
 };
 
 /** Deletes a node and starts removing its descendants. Returns the one event for all of them. */
@@ -105,26 +105,20 @@ function expireNext(context: TreeContext, removal: V2Removal): number {
   removeNode(context, next.path, record, 'expire');
   removal.expiriesLeft -= 1;
   if (record.isDirectory) removal.directory = next.path;
-  return costOf(next.path, record);
+  return costOf(next.path.length + record.value.length);
 }
 
 /** Removes the next descendants on the current level, and moves on at its end. Returns the cost. */
 function removeSlice(context: TreeContext, removal: V2Removal, costMax: number): number {
-  const { state, isAwaited, notifyChange } = context;
-  // A scan may not change what it visits.
-  const slice: (readonly [string, V2Record])[] = [];
+  const { state, waits, notifyChange } = context;
   let cost = 0;
-  const visit = (path: string, record: V2Record): boolean => {
-    slice.push([path, { ...record, value: NO_VALUE }]);
-    cost += costOf(path, record);
+  const take = (sizeBytes: number): boolean => {
+    cost += costOf(sizeBytes);
     return cost < costMax;
   };
-  scanLevel(state, removal.directory, removal.level, visit, removal.lastPath);
-  for (const [path, record] of slice) {
-    replaceNode(state, path, record, undefined);
-    removal.lastPath = path;
-  }
-  const awaited = slice.map(([path]) => path).filter(isAwaited);
+  const keys = deleteOnLevel(state, removal.directory, removal.level, take, removal.lastPath);
+  if (keys.length > 0) removal.lastPath = pathOf(keys.at(-1)!);
+  const awaited = waits.count === 0 ? [] : keys.map(pathOf).filter((path) => waits.has(path));
   // The directory's event is the newest, which the history always keeps.
   if (awaited.length > 0) notifyChange(eventAt(state, state.v2.index), awaited);
   if (cost >= costMax) return cost;
@@ -136,8 +130,8 @@ function removeSlice(context: TreeContext, removal: V2Removal, costMax: number):
   return cost;
 }
 
-function costOf(path: string, { value }: V2Record): number {
-  return 1 + Math.floor((path.length + value.length) / BYTES_PER_COST);
+function costOf(sizeBytes: number): number {
+  return 1 + Math.floor(sizeBytes / BYTES_PER_COST);
 }
 
 /** Removes one node, and records and delivers its event. */
