@@ -37,20 +37,23 @@ export function encodeV2Event(event: V2Event): Buffer {
   return last.bytes;
 }
 
-/** Encodes an event as its head, and then one buffer per node. */
+/** Encodes an event as its head, and then one buffer per node. Each is valid until the next. */
 export function* encodeV2EventParts(event: V2Event): Generator<Buffer> {
   const head = allocate(EVENT_HEAD_BYTES);
   putEventHead(head, event);
   yield head.bytes;
-  yield* encodeNodeParts(event.node);
-  if (event.prevNode !== undefined) yield* encodeNodeParts(event.prevNode);
-}
-
-function* encodeNodeParts(node: V2Node): Generator<Buffer> {
-  const cursor = allocate(ownBytesOf(node));
-  putOwnFields(cursor, node);
-  yield cursor.bytes;
-  for (const child of node.nodes ?? []) yield* encodeNodeParts(child);
+  // Recursion would cost a generator per node, and pass each part through one per level.
+  const stack = event.prevNode === undefined ? [event.node] : [event.prevNode, event.node];
+  let cursor = head;
+  for (let node = stack.pop(); node !== undefined; node = stack.pop()) {
+    const sizeBytes = ownBytesOf(node);
+    if (sizeBytes > cursor.bytes.length) cursor = allocate(sizeBytes);
+    cursor.offset = 0;
+    putOwnFields(cursor, node);
+    yield cursor.bytes.subarray(0, sizeBytes);
+    const { nodes = [] } = node;
+    for (let slot = nodes.length - 1; slot >= 0; slot -= 1) stack.push(nodes[slot]!);
+  }
 }
 
 function allocate(sizeBytes: number): Cursor {

@@ -17,17 +17,19 @@ import { type StepBudget, type Steps, spendBytes, yieldIfSpent } from '../reads/
 import type { StoreState } from '../state/store-state.ts';
 import { findNode, scanLevel, type V2Record } from '../state/v2-table.ts';
 
-/** A response node whose children are still being collected. */
-type OpenNode = V2Node & { readonly nodes: V2Node[] | undefined };
-
-/** Converts a record to a response node, without children and with a wall-clock expiration. */
-export function toResponseNode({ v2 }: StoreState, key: string, record: V2Record): V2Node {
+/** Converts a record to a response node with a wall-clock expiration. @param nodes its children */
+export function toResponseNode(
+  { v2 }: StoreState,
+  key: string,
+  record: V2Record,
+  nodes?: readonly V2Node[],
+): V2Node {
   const { isDirectory, value, expirationMs, modifiedIndex, createdIndex } = record;
   return {
     key,
     isDirectory,
     value: isDirectory ? undefined : value,
-    nodes: undefined,
+    nodes,
     expirationMs: expirationMs === 0 ? undefined : toWallClockMs(v2.time, expirationMs),
     modifiedIndex,
     createdIndex,
@@ -92,28 +94,26 @@ function* collectDirectory(
   isRecursive: boolean,
 ): Steps<V2Node | undefined> {
   const state = budget.state();
-  const top: OpenNode = { ...toResponseNode(state, path, record), nodes: [] };
-  let above = new Map([[path, top]]);
+  const children: V2Node[] = [];
+  const top = toResponseNode(state, path, record, children);
+  let above = new Map([[path, children]]);
   let leftBytes = Math.min(V2_RESPONSE_BYTES_MAX, state.limits.responseBytesMax);
   let leftNodes = Math.min(V2_RESPONSE_NODES_MAX, state.limits.responsePairsMax);
   const isWithin = (): boolean => leftBytes >= 0 && leftNodes >= 0;
   for (let level = 1; above.size > 0 && isWithin(); level += 1) {
-    const directories = new Map<string, OpenNode>();
+    const directories = new Map<string, V2Node[]>();
     let parent = '';
     let siblings: V2Node[] | undefined;
     const collect = (key: string, child: V2Record): void => {
       const slash = Math.max(1, key.lastIndexOf('/'));
       if (key.slice(0, slash) !== parent) {
         parent = key.slice(0, slash);
-        siblings = above.get(parent)?.nodes;
+        siblings = above.get(parent);
       }
       if (siblings === undefined || isHiddenName(key)) return;
-      const node: OpenNode = {
-        ...toResponseNode(state, key, child),
-        nodes: child.isDirectory && isRecursive ? [] : undefined,
-      };
-      siblings.push(node);
-      if (node.nodes !== undefined) directories.set(key, node);
+      const nodes = child.isDirectory && isRecursive ? [] : undefined;
+      siblings.push(toResponseNode(state, key, child, nodes));
+      if (nodes !== undefined) directories.set(key, nodes);
       leftBytes -= bytesOfV2Node(key.length, child.value.length);
       leftNodes -= 1;
       budget.heldBytes += key.length + child.value.length + MEMORY_PAIR_BYTES;
