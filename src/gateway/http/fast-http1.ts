@@ -204,7 +204,8 @@ class FastConnection implements TimedConnection {
     const response = cache.find(head, dateHeader(clock.wallMs()), this.outbox.connectionId);
     if (response === undefined) return false;
     countServed();
-    this.send(response);
+    this.send(response.text);
+    for (const piece of response.pieces) this.send(piece);
     return true;
   }
 
@@ -267,7 +268,8 @@ class FastExchange implements Exchange {
   readonly #head: RequestHead;
   readonly #response: Http1Response;
   readonly #cache: ResponseCache | undefined;
-  #storeInCache: (() => void) | undefined;
+  /** What has been sent of a response that is to be cached. */
+  #caching: { asOf: number; onHit: OnCacheHit; text: string; pieces: Buffer[] } | undefined;
   #isEnded = false;
 
   /** @param text the raw request head */
@@ -310,10 +312,7 @@ class FastExchange implements Exchange {
 
   cacheResponse(asOf: number, onHit: OnCacheHit): void {
     if (this.#head.bodyBytes > 0) return; // the cache key does not include the body
-    this.#storeInCache = () => {
-      const { isStream, isLast, withoutDate } = this.#response;
-      if (!isStream && !isLast) this.#cache?.add(this.#text, asOf, { ...withoutDate, onHit });
-    };
+    this.#caching = { asOf, onHit, text: '', pieces: [] };
   }
 
   respond(status: number, headers: HttpHeaders): void {
@@ -321,25 +320,32 @@ class FastExchange implements Exchange {
   }
 
   write(text: string): void {
-    if (this.#isEnded) return;
-    const sent = this.#response.add(text);
-    if (sent !== '') this.#connection.send(sent);
+    if (!this.#isEnded) this.#sendText(this.#response.add(text));
   }
 
   writeBytes(bytes: Buffer): void {
     if (this.#isEnded || this.method === 'HEAD') return;
-    this.#storeInCache = undefined;
-    const head = this.#response.take();
-    if (head !== '') this.#connection.send(head);
+    this.#sendText(this.#response.take());
+    this.#caching?.pieces.push(bytes);
     this.#connection.send(bytes);
   }
 
   end(): void {
     if (this.#isEnded) return;
     this.#isEnded = true;
-    this.#storeInCache?.();
-    this.#connection.send(this.#response.end());
-    this.#connection.ended(this.#response.isLast);
+    this.#sendText(this.#response.end());
+    const { isStream, isLast, date } = this.#response;
+    if (this.#caching !== undefined && !isStream && !isLast) {
+      const { asOf, text, pieces, onHit } = this.#caching;
+      this.#cache?.add(this.#text, asOf, { text, date, pieces, onHit });
+    }
+    this.#connection.ended(isLast);
+  }
+
+  #sendText(text: string): void {
+    if (text === '') return;
+    if (this.#caching !== undefined) this.#caching.text += text;
+    this.#connection.send(text);
   }
 
   /** Ends a streaming response, which would otherwise last until the client disconnects. */

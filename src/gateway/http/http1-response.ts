@@ -16,12 +16,11 @@ export class Http1Response {
   isLast = false;
   /** Whether the response uses chunked encoding. */
   isStream = false;
+  /** The Date header line. */
+  date = '';
   readonly #isHeadOnly: boolean;
   readonly #clock: Pick<Clock, 'wallMs'>;
-  /** The unsent text: the part before the Date header, that header, and the part after it. */
-  #before = '';
-  #date = '';
-  #after = '';
+  #unsent = '';
 
   /** @param isHeadOnly whether this is the response to a HEAD request */
   constructor(isHeadOnly: boolean, clock: Pick<Clock, 'wallMs'>) {
@@ -40,16 +39,15 @@ export class Http1Response {
     }
     this.isStream = !hasLength && !this.#isHeadOnly;
     if (this.isStream) text += 'transfer-encoding: chunked\r\n';
-    this.#before = text;
-    this.#date = dateHeader(this.#clock.wallMs());
-    this.#after = '\r\n';
+    this.date = dateHeader(this.#clock.wallMs());
+    this.#unsent = `${text}${this.date}\r\n`;
   }
 
   /** Appends to the body. @returns the text to send now */
   add(text: string): string {
     if (this.#isHeadOnly) return '';
     if (!this.isStream) {
-      this.#after += text;
+      this.#unsent += text;
       return '';
     }
     return this.take() + chunkOf(text);
@@ -57,25 +55,14 @@ export class Http1Response {
 
   /** Returns the unsent text and clears it. */
   take(): string {
-    const rest = this.#rest;
-    this.#before = '';
-    this.#date = '';
-    this.#after = '';
-    return rest;
+    const text = this.#unsent;
+    this.#unsent = '';
+    return text;
   }
 
   /** Returns the remaining text, including the final chunk of a chunked response. */
   end(): string {
-    return this.isStream ? `${this.#rest}0\r\n\r\n` : this.#rest;
-  }
-
-  /** The unsent text without the Date header, for caching. */
-  get withoutDate(): { readonly before: string; readonly after: string } {
-    return { before: this.#before, after: this.#after };
-  }
-
-  get #rest(): string {
-    return this.#before + this.#date + this.#after;
+    return this.isStream ? `${this.take()}0\r\n\r\n` : this.take();
   }
 }
 

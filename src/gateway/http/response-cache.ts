@@ -14,15 +14,15 @@ import type { StateVersion } from '../../rpc/connections/state-version.ts';
 /** Called on each cache hit, with the client's connection and the length of the response. */
 export type OnCacheHit = (connectionId: number | undefined, sizeBytes: number) => void;
 
-/** A cached response, split into the text before and after its Date header. */
+/** A response as it was last sent. */
 export type CachedResponse = {
-  readonly before: string;
-  readonly after: string;
+  /** The head, and the body unless it has pieces. */
+  text: string;
+  /** The Date header in that text. */
+  date: string;
+  readonly pieces: readonly Buffer[];
   readonly onHit: OnCacheHit;
 };
-
-/** A cache entry, with the Date header and full text that it was last sent with. */
-type Entry = { readonly response: CachedResponse; date: string | undefined; text: string };
 
 /** Overhead per entry, in addition to its strings. */
 const ENTRY_BYTES = 200;
@@ -30,7 +30,7 @@ const ENTRY_BYTES = 200;
 /** Caches responses, keyed by request head. */
 export class ResponseCache {
   readonly #stateVersion: StateVersion;
-  readonly #entries: Map<string, Entry> = new Map();
+  readonly #entries: Map<string, CachedResponse> = new Map();
   #asOf = 0;
   #heldBytes = 0;
 
@@ -38,38 +38,44 @@ export class ResponseCache {
     this.#stateVersion = stateVersion;
   }
 
-  /** Returns the complete cached response, if any. @param date the current Date header */
-  find(head: string, date: string, connectionId?: number): string | undefined {
+  /** Returns the cached response, if any. @param date the current Date header */
+  find(head: string, date: string, connectionId?: number): CachedResponse | undefined {
     if (this.#heldBytes === 0) return undefined;
     if (this.#stateVersion.current !== this.#asOf) {
       this.#clear();
       return undefined;
     }
-    const entry = this.#entries.get(head);
-    if (entry === undefined) return undefined;
-    if (entry.date !== date) {
-      entry.date = date;
-      entry.text = entry.response.before + date + entry.response.after;
+    const response = this.#entries.get(head);
+    if (response === undefined) return undefined;
+    if (response.date !== date) {
+      response.text = response.text.replace(response.date, date);
+      response.date = date;
     }
-    entry.response.onHit(connectionId, entry.text.length);
-    return entry.text;
+    response.onHit(connectionId, lengthOf(response));
+    return response;
   }
 
   /** Caches a response. @param asOf the state version before the request was sent to the node */
   add(head: string, asOf: number, response: CachedResponse): void {
     if (asOf !== this.#stateVersion.current) return;
     if (asOf === this.#asOf && this.#entries.has(head)) return; // a concurrent duplicate
-    // The text is stored twice: without and with the Date header.
-    const bytes = ENTRY_BYTES + head.length + 2 * (response.before.length + response.after.length);
+    // A string takes up to two bytes per character.
+    const bytes = ENTRY_BYTES + head.length + lengthOf(response) + response.text.length;
     if (asOf !== this.#asOf || this.#heldBytes + bytes > RESPONSE_CACHE_BYTES_MAX) this.#clear();
     if (bytes > RESPONSE_CACHE_BYTES_MAX) return;
     this.#asOf = asOf;
     this.#heldBytes += bytes;
-    this.#entries.set(head, { response, date: undefined, text: '' });
+    this.#entries.set(head, response);
   }
 
   #clear(): void {
     this.#entries.clear();
     this.#heldBytes = 0;
   }
+}
+
+function lengthOf({ text, pieces }: CachedResponse): number {
+  let length = text.length;
+  for (const piece of pieces) length += piece.length;
+  return length;
 }

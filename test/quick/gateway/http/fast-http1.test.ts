@@ -144,6 +144,22 @@ t.test('an identical request gets the cached response until the state changes', 
   t.equal(askedCount, 5);
 });
 
+t.test('a response in pieces is cached too', async (t) => {
+  const stateVersion = new StateVersion();
+  let askedCount = 0;
+  const answerAndKeep = (exchange: Exchange): void => {
+    askedCount += 1;
+    exchange.cacheResponse?.(stateVersion.current, () => {});
+    respondWith(exchange, 200, {}, [Buffer.from('<é'), Buffer.from(`${exchange.path}>`)]);
+  };
+  const { socket, until } = await open(t, answerAndKeep, new ResponseCache(stateVersion));
+  const get = (path: string): string => `GET ${path} HTTP/1.1\r\nHost: a\r\n\r\n`;
+  socket.write(get('/mine').repeat(3) + get('/mine/2'));
+  const text = await until('/mine/2>');
+  t.match(text, /^(HTTP\/1\.1 200 OK\r\ncontent-length: 9\r\ndate: .*\r\n\r\n<é\/mine>){3}HTTP/);
+  t.equal(askedCount, 2);
+});
+
 t.test('the listener is notified when the client disconnects', async (t) => {
   const closed = Promise.withResolvers<void>();
   const { socket } = await open(t, (exchange) => {

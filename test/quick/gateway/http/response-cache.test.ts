@@ -18,7 +18,7 @@ function create(): { readonly kept: ResponseCache; readonly stateVersion: StateV
 }
 
 function answer(after: string, onHit = (): void => {}) {
-  return { before: 'before ', after, onHit: onHit };
+  return { text: `before Sunday${after}`, date: 'Sunday', pieces: [], onHit };
 }
 
 t.test('a cached response is served with the current date until the state changes', async (t) => {
@@ -27,9 +27,9 @@ t.test('a cached response is served with the current date until the state change
   const count = (): void => {
     againCount += 1;
   };
-  kept.add('a', stateVersion.current, answer(' after', count));
-  t.equal(kept.find('a', 'Monday'), 'before Monday after');
-  t.equal(kept.find('a', 'Tuesday'), 'before Tuesday after');
+  kept.add('a', stateVersion.current, answer(' after Sunday', count));
+  t.equal(kept.find('a', 'Monday')?.text, 'before Monday after Sunday');
+  t.equal(kept.find('a', 'Tuesday')?.text, 'before Tuesday after Sunday');
   t.equal(kept.find('b', 'Tuesday'), undefined);
   t.equal(againCount, 2);
   stateVersion.increment();
@@ -44,7 +44,7 @@ t.test('a response requested before a state change is not cached', async (t) => 
   t.equal(kept.find('a', ''), undefined);
   kept.add('a', stateVersion.current, answer(''));
   kept.add('a', stateVersion.current, answer('again'));
-  t.equal(kept.find('a', ''), 'before ');
+  t.equal(kept.find('a', '')?.text, 'before ');
 });
 
 t.test('an overflow evicts all entries, and an oversized response is not cached', async (t) => {
@@ -57,4 +57,7 @@ t.test('an overflow evicts all entries, and an oversized response is not cached'
   t.ok(kept.find('c', ''));
   kept.add('d', stateVersion.current, answer('x'.repeat(RESPONSE_CACHE_BYTES_MAX)));
   t.equal(kept.find('d', ''), undefined);
+  const pieces = [Buffer.alloc(RESPONSE_CACHE_BYTES_MAX)];
+  kept.add('e', stateVersion.current, { ...answer(''), pieces });
+  t.equal(kept.find('e', ''), undefined);
 });
