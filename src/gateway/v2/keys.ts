@@ -3,7 +3,7 @@
  * (include/v2.ts), and its reply becomes one line of JSON. Watches are in waits.ts.
  */
 
-import { type V2Event, V2Method, type V2Node } from '../../../include/kvstore.ts';
+import { V2Method, type V2Node } from '../../../include/kvstore.ts';
 import {
   type ForwardedPrincipal,
   FrameType,
@@ -163,7 +163,7 @@ export class Keys {
     };
   }
 
-  #respond(exchange: Exchange, reply: V2Reply, show: (event: V2Event) => string): void {
+  #respond(exchange: Exchange, reply: V2Reply, show: typeof showEvent): void {
     const { index, logIndex, term, refusal, events } = reply;
     const [event] = events;
     if (refusal !== undefined || event === undefined) {

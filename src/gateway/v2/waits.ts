@@ -64,7 +64,10 @@ export function startWait(call: WaitCall, target: WaitTarget): void {
 /** Writes the events, then continues the stream or ends the response. */
 function writeEvents(call: WaitCall, target: WaitTarget, { refusal, events }: V2Reply): void {
   const { exchange, isStream } = call;
-  for (const event of events) exchange.write(showEvent(event));
+  for (const event of events) {
+    const line = showEvent(event);
+    exchange.write(typeof line === 'string' ? line : line.join(''));
+  }
   const last = events.at(-1);
   // If the history was cleared, the client gets that error on its next request.
   if (!isStream || refusal !== undefined || last === undefined) return exchange.end();

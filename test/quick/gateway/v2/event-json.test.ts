@@ -70,6 +70,25 @@ for (const [name, event, text] of events) {
   });
 }
 
+t.test('a value is quoted as its text is, whatever its bytes and its length', async (t) => {
+  const ascii = Buffer.from(Array.from({ length: 0x80 }, (_, code) => code));
+  const values = [
+    ...[Buffer.alloc(0), ascii, Buffer.from('\\b\\\\f'), Buffer.from('é\u2028<'), Buffer.of(0xff)],
+    ...[10_922, 10_923, 70_000].map((length) => Buffer.alloc(length, '<')),
+  ];
+  const nodes = values.map((value) => ({ ...FILE, value }));
+  const shown = showEvent({
+    ...SET,
+    node: { ...FILE, value: undefined, isDirectory: true, nodes },
+  });
+  const indexes = '"modifiedIndex":5,"createdIndex":4}';
+  const files = values.map((value) => `{"key":"/a","value":${quote(value.toString())},${indexes}`);
+  t.equal(
+    typeof shown === 'string' ? undefined : shown.join(''),
+    `{"action":"set","node":{"key":"/a","dir":true,"nodes":[${files.join(',')}],${indexes}}\n`,
+  );
+});
+
 t.test('only a create, or a set without a previous node, is a creation', async (t) => {
   t.ok(isCreation(SET));
   t.ok(isCreation({ ...SET, action: 'create' }));
