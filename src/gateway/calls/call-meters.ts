@@ -4,25 +4,30 @@
  */
 
 import { GrpcCode } from '../../../include/gateway.ts';
-import { type MetricFamily, REQUEST_SECONDS_BOUNDS } from '../../../include/metrics.ts';
+import {
+  type MetricFamily,
+  type MetricLabel,
+  REQUEST_SECONDS_BOUNDS,
+} from '../../../include/metrics.ts';
 import type { Clock } from '../../base/clock.ts';
 import { counter, Histogram, histogram } from '../../base/metrics.ts';
 import type { Method } from '../../etcd/protobuf/schema.ts';
 import { SharedCounters, singleThreadSlot } from '../threads/shared-counters.ts';
 import { ClientVersions } from './client-versions.ts';
 
-/** Status code names by number, as grpc-go spells them. */
-const CODE_NAMES: readonly string[] = Object.keys(GrpcCode).map((name) =>
+/** The label of each status code, by number, as grpc-go spells it. */
+const CODE_LABELS: readonly MetricLabel[] = Object.keys(GrpcCode).map((name) => [
+  'grpc_code',
   name === 'Ok' ? 'OK' : name,
-);
+]);
 
 /** Counts the calls of one method. */
 export class CallMeter {
-  readonly method: Method;
+  readonly labels: readonly MetricLabel[];
   receivedCount = 0;
   sentCount = 0;
   startedCount = 0;
-  readonly handledCounts = new Float64Array(CODE_NAMES.length);
+  readonly handledCounts = new Float64Array(CODE_LABELS.length);
   readonly durations = new Histogram(REQUEST_SECONDS_BOUNDS);
   /** Whether the method has one request and one response. */
   readonly isUnary: boolean;
@@ -31,7 +36,11 @@ export class CallMeter {
   readonly #meters: CallMeters;
 
   constructor(method: Method, meters: CallMeters) {
-    this.method = method;
+    this.labels = [
+      ['grpc_method', method.name],
+      ['grpc_service', method.service],
+      ['grpc_type', typeOf(method)],
+    ];
     this.isUnary = !method.streamsRequests && !method.streamsResponses;
     this.isLimited = this.isUnary;
     this.#meters = meters;
@@ -79,7 +88,7 @@ export class CallMeters {
   /** Returns all call metrics. Per-method series exist before the first call. */
   families(): MetricFamily[] {
     const each = (count: (meter: CallMeter) => number) =>
-      this.#meters.map((meter) => ({ labels: labelsOf(meter.method), value: count(meter) }));
+      this.#meters.map((meter) => ({ labels: meter.labels, value: count(meter) }));
     return [
       this.clients.family(),
       counter(
@@ -90,9 +99,9 @@ export class CallMeters {
       counter(
         'grpc_server_handled_total',
         'RPCs completed on the server, by gRPC status code.',
-        this.#meters.flatMap(({ method, handledCounts }) =>
-          CODE_NAMES.map((name, code) => ({
-            labels: [['grpc_code', name] as const, ...labelsOf(method)],
+        this.#meters.flatMap(({ labels, handledCounts }) =>
+          CODE_LABELS.map((label, code) => ({
+            labels: [label, ...labels],
             value: handledCounts[code]!,
           })),
         ),
@@ -114,18 +123,10 @@ export class CallMeters {
         // Those two wait for other clients by design, and would fire etcd's slow request alert.
         this.#meters
           .filter(({ isUnary, isLimited }) => !isUnary || isLimited)
-          .map(({ method, durations }) => durations.sample(labelsOf(method))),
+          .map(({ labels, durations }) => durations.sample(labels)),
       ),
     ];
   }
-}
-
-function labelsOf(method: Method) {
-  return [
-    ['grpc_method', method.name],
-    ['grpc_service', method.service],
-    ['grpc_type', typeOf(method)],
-  ] as const;
 }
 
 function typeOf({ streamsRequests, streamsResponses }: Method): string {

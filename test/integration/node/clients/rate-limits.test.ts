@@ -20,7 +20,8 @@ import { http, startStage, untilReport } from '../../../support/node/clients/sta
 const TINY = { bytesPerSecond: 1 };
 const VALUE = 'v'.repeat(100);
 
-const metricsOf = async (client: Client) => metricsText((await client.metrics()).families);
+const metricsOf = async (client: Client) =>
+  [metricsText((await client.metrics()).families)].flat().join('');
 
 t.test('a native client is slowed, and its writes keep their order', async (t) => {
   const { client } = await startStage(t);
