@@ -38,7 +38,7 @@ import { CHECKSUM_BYTES, CorruptionTracker } from './checksum.ts';
 import { fetchPages } from './fetch-pages.ts';
 import { queueKeys } from './fetch-queue.ts';
 import { checkSameFile, identifyFile } from './file-identity.ts';
-import { Gaps } from './gaps.ts';
+import { Gaps, isBeyond, startOf, walkOptions } from './gaps.ts';
 import { PageFaults } from './page-faults.ts';
 import { META_PAGES } from './pages.ts';
 import { type FullDiskRetry, reserve, transactionBytesMax } from './preallocate.ts';
@@ -57,6 +57,8 @@ const COUNT_PROBE_KEYS_MIN = 64;
 const CORRUPT_PAGE_CODES: ReadonlySet<number> = new Set([
   -30_797, -30_796, -30_793, -30_782, -30_779,
 ]);
+
+const NO_PAIRS: PairCursor = { key: undefined, value: undefined, advance() {}, close() {} };
 
 /** A base on one file. replaceable-base.ts adds defragmentation. */
 export type LmdbFileBase = Omit<MapBase, 'defragment' | 'close'> & {
@@ -303,14 +305,12 @@ class View implements ByteMapSnapshot {
     undefined;
 
   readonly cursor = (table: Table, bounds: ScanBounds): PairCursor => {
+    if (this.#gaps.isKnownEmpty(table, bounds)) return NO_PAIRS;
     const { trees, lending, lastChecksum } = this.#file;
     const tree = (bounds.lends === true ? lending : trees)[table]!;
     return readPages(this.#corruptions, () => {
-      this.#gaps.checkBound(table, bounds.reverse ? bounds.to : bounds.from);
-      const pairs = tree.getRange(rangeOptions(bounds, this.#transaction))[Symbol.iterator]();
-      return new LmdbCursor(pairs, table, lastChecksum, this.#corruptions, (last) =>
-        this.#gaps.checkEnd(table, bounds, last),
-      );
+      const pairs = tree.getRange(this.#walkOptions(bounds))[Symbol.iterator]();
+      return new LmdbCursor(pairs, table, bounds, lastChecksum, this.#corruptions, this.#gaps);
     });
   };
 
@@ -322,13 +322,14 @@ class View implements ByteMapSnapshot {
     if (isEmptyRange(bounds)) return;
     const tree = this.#trees[table]!;
     readPages(this.#corruptions, () => {
-      this.#gaps.checkBound(table, bounds.reverse ? bounds.to : bounds.from);
+      this.#checkSearch(table, startOf(bounds));
       let last: Buffer | undefined;
       // Looking up each value by key avoids allocating a buffer per value.
-      for (const key of tree.getKeys(rangeOptions(bounds, this.#transaction))) {
+      for (const key of tree.getKeys(this.#walkOptions(bounds))) {
         const shared = tree.getBinaryFast(key, this.#options);
         if (shared === undefined) throw this.#corruptions.corruption('a listed key has no value');
-        if (!visit(key, this.#checkedValue(table, key, shared))) return;
+        const value = this.#checkedValue(table, key, shared);
+        if (isBeyond(bounds, key) || !visit(key, value)) return;
         last = key;
       }
       this.#gaps.checkEnd(table, bounds, last);
@@ -355,25 +356,34 @@ class View implements ByteMapSnapshot {
     return value;
   }
 
+  #walkOptions(bounds: ScanBounds): RangeOptions {
+    return walkOptions(startOf(bounds), bounds.reverse, this.#transaction);
+  }
+
+  /** Verifies that a search for a bound finds its place: a lookup takes the same path. */
+  #checkSearch(table: Table, bound: Buffer | undefined): void {
+    if (bound !== undefined && bound.length > 0) this.borrow(table, bound);
+  }
+
   #countSome(table: Table, bounds: ScanBounds, countMax: number): PartialCount {
-    const tree = this.#trees[table]!;
-    const isAll = !Number.isFinite(countMax);
-    const most = Math.max(countMax, COUNT_PROBE_KEYS_MIN);
+    const most = Math.max(Math.floor(countMax), COUNT_PROBE_KEYS_MIN);
     const { to } = bounds;
     let { from } = bounds;
+    this.#checkSearch(table, from);
+    if (this.#gaps.isKnownEmpty(table, bounds)) return { count: 0, rest: undefined };
     let count = 0;
-    for (let stride = COUNT_PROBE_KEYS_MIN; !isAll; stride *= 2) {
-      if (count + stride > most) return { count, rest: from };
-      const next = this.#gaps.keyAfter(table, from, stride);
+    while (Number.isFinite(most)) {
+      const stride = Math.min(count + COUNT_PROBE_KEYS_MIN, most - count);
+      if (stride === 0) return { count, rest: from };
+      const next = this.#gaps.keyAt(table, from, stride);
       if (next === undefined || (to !== undefined && next.compare(to) >= 0)) break;
+      this.#checkSearch(table, next);
       from = next;
       count += stride;
     }
-    const restCount = tree.getKeysCount(rangeOptions({ ...bounds, from }, this.#transaction));
-    // The count stops at the first key beyond its bound, which may be a corrupt one.
-    if (to === undefined) this.#gaps.checkBound(table, from);
-    else this.#gaps.keyAfter(table, from, restCount);
-    this.#gaps.checkBound(table, to);
+    const rest = { start: from, end: to, transaction: this.#transaction };
+    const restCount = this.#trees[table]!.getKeysCount(rest as RangeOptions);
+    if (to !== undefined) this.#gaps.checkCount(table, from, restCount);
     return { count: count + restCount, rest: undefined };
   }
 }
@@ -384,47 +394,59 @@ class LmdbCursor implements PairCursor {
   value: Buffer | undefined;
   readonly #pairs: Iterator<{ key: Buffer; value: Buffer }>;
   readonly #table: Table;
+  readonly #bounds: ScanBounds;
   readonly #lastChecksum: () => number;
   readonly #corruptions: CorruptionTracker;
-  readonly #checkEnd: (last: Buffer | undefined) => void;
+  readonly #gaps: Gaps;
 
+  /** @param pairs a walk from the start of the bounds to the end of the table */
   constructor(
     pairs: Iterator<{ key: Buffer; value: Buffer }>,
     table: Table,
+    bounds: ScanBounds,
     lastChecksum: () => number,
     corruptions: CorruptionTracker,
-    checkEnd: (last: Buffer | undefined) => void,
+    gaps: Gaps,
   ) {
-    this.#checkEnd = checkEnd;
     this.#pairs = pairs;
     this.#table = table;
+    this.#bounds = bounds;
     this.#lastChecksum = lastChecksum;
     this.#corruptions = corruptions;
-    this.advance();
+    this.#gaps = gaps;
+    try {
+      gaps.checkStart(table, bounds, this.#step());
+    } catch (cause) {
+      this.close();
+      throw cause;
+    }
   }
 
   advance(): void {
-    const pair = this.#next();
-    if (pair !== undefined) {
-      this.#corruptions.check(this.#table, pair.key, pair.value, this.#lastChecksum());
+    try {
+      this.#step();
+    } catch (cause) {
+      throw asCorruption(cause, this.#corruptions);
     }
-    this.key = pair?.key;
-    this.value = pair?.value;
   }
 
   close(): void {
     this.#pairs.return?.();
   }
 
-  #next(): { key: Buffer; value: Buffer } | undefined {
-    try {
-      const next = this.#pairs.next();
-      if (next.done !== true) return next.value;
-      this.#checkEnd(this.key);
+  /** Reads and verifies the next record. Returns its key, even if it is beyond the bounds. */
+  #step(): Buffer | undefined {
+    const next = this.#pairs.next();
+    if (next.done === true) {
+      this.#gaps.checkEnd(this.#table, this.#bounds, this.key);
+      this.key = undefined;
       return undefined;
-    } catch (cause) {
-      throw asCorruption(cause, this.#corruptions);
     }
+    const { key, value } = next.value;
+    this.#corruptions.check(this.#table, key, value, this.#lastChecksum());
+    this.key = isBeyond(this.#bounds, key) ? undefined : key;
+    this.value = value;
+    return key;
   }
 }
 
@@ -446,15 +468,6 @@ function asCorruption(cause: unknown, corruptions: CorruptionTracker): unknown {
 /** Recognizes LMDB errors by their numeric `code`. */
 function isLmdbError(cause: unknown): cause is Error & { readonly code: number } {
   return typeof codeOf(cause) === 'number';
-}
-
-/** Converts bounds. By default, a reverse lmdb-js range includes its start and excludes its end. */
-function rangeOptions(bounds: ScanBounds, transaction: Transaction): RangeOptions {
-  const { from, to } = bounds;
-  if (!bounds.reverse)
-    return to === undefined ? { start: from, transaction } : { start: from, end: to, transaction };
-  const down = { end: from, inclusiveEnd: true, reverse: true, transaction };
-  return to === undefined ? down : { ...down, start: to, exclusiveStart: true };
 }
 
 /** Returns a tree's page count, from the statistics found under `path`. */

@@ -6,6 +6,10 @@
  * of the two records around the place therefore fails its checksum. If it is in a branch page, the
  * search ends at the edge of another leaf, and the two records do not enclose the place.
  *
+ * A walk is given no end, and stops at the first intact record beyond its bounds. LMDB would also
+ * stop at a corrupt key that only seems to be beyond them. lmdb-js reports a key whose length has
+ * become zero as the end of the table, so each such end is verified by a walk from that end.
+ *
  * A check changes no result: it returns, or throws StoreCorruption. Errors of LMDB pass through.
  */
 
@@ -33,65 +37,90 @@ export class Gaps {
 
   /** Verifies that a key which a lookup has missed does not exist. */
   checkAbsent(table: Table, key: Buffer): void {
-    if (this.#before(table, key).above?.equals(key)) throw this.#misplaced(table);
-  }
-
-  /** Verifies that a search for a bound finds its place. An open bound needs no search. */
-  checkBound(table: Table, bound: Buffer | undefined): void {
-    if (bound !== undefined && bound.length > 0) this.#before(table, bound);
+    const known = this.#knownAround(table, key);
+    const gap = known ?? this.#complete(table, key, false, this.keyAt(table, key, 0));
+    if (gap.above?.equals(key)) throw this.#misplaced(table);
   }
 
   /**
-   * Verifies that a scan has ended at its bound, and not at a corrupt key that lies beyond it.
+   * Verifies that a walk has begun at its bound. An open bound needs no search.
    *
-   * @param last the last key that the scan has found
+   * @param first the key of the walk's first record, which is intact
    */
-  checkEnd(table: Table, { from, to, reverse }: ScanBounds, last: Buffer | undefined): void {
-    const end = reverse ? from : to;
-    if (end === undefined || end.length === 0) return;
-    const gap = this.#before(table, end);
-    const inner = reverse ? gap.above : gap.below;
-    if (inner === undefined || last?.equals(inner)) return;
-    const isWithin = inner.compare(from) >= 0 && (to === undefined || inner.compare(to) < 0);
-    if (isWithin) throw this.#misplaced(table);
+  checkStart(table: Table, bounds: ScanBounds, first: Buffer | undefined): void {
+    const { reverse } = bounds;
+    const bound = startOf(bounds);
+    if (bound === undefined || (!reverse && first?.equals(bound))) return;
+    if (this.#knownAround(table, bound) === undefined) this.#complete(table, bound, reverse, first);
   }
 
-  /** Returns the key of the intact record that follows the first `count` from a key on, if any. */
-  keyAfter(table: Table, from: Buffer, count: number): Buffer | undefined {
-    this.checkBound(table, from);
-    return this.#first(table, { start: from, offset: count, transaction: this.#transaction });
+  /**
+   * Verifies that a walk which has run out of records has reached the end of its table.
+   *
+   * @param last the last key that the walk has found. If there is none, checkStart covers a bound.
+   */
+  checkEnd(table: Table, bounds: ScanBounds, last: Buffer | undefined): void {
+    if (last !== undefined || startOf(bounds) === undefined)
+      this.#checkEdge(table, bounds.reverse, last);
   }
 
-  /** Returns the gap whose lower record sorts before a key, and whose upper record does not. */
-  #before(table: Table, key: Buffer): Gap {
+  /** Returns whether the last verified gap proves that there is no record within bounds. */
+  isKnownEmpty(table: Table, { from, to }: ScanBounds): boolean {
+    const gap = this.#knownAround(table, from);
+    if (gap === undefined) return false;
+    return gap.above === undefined || (to !== undefined && gap.above.compare(to) >= 0);
+  }
+
+  /**
+   * Returns the key of the record that is `offset` places after the first one from a key on, if
+   * any. The record is verified, but the search for `from` is not.
+   */
+  keyAt(table: Table, from: Buffer, offset: number): Buffer | undefined {
+    return this.#verify(table, walkOptions(from, false, this.#transaction, offset), 1)[0];
+  }
+
+  /** Verifies the last record of a count from a key on, and the one at which the count stopped. */
+  checkCount(table: Table, from: Buffer, count: number): void {
+    if (count === 0) return;
+    const [last, next] = this.#verify(
+      table,
+      walkOptions(from, false, this.#transaction, count - 1),
+      2,
+    );
+    if (next === undefined) this.#checkEdge(table, false, last);
+  }
+
+  #knownAround(table: Table, key: Buffer): Gap | undefined {
     const known = this.#known[table];
-    if (known !== undefined && encloses(known, key)) return known;
-    const transaction = this.#transaction;
-    // Without `inclusiveEnd`, lmdb-js leaves the lowest possible key, one zero byte, out.
-    const down = {
-      start: key,
-      reverse: true,
-      exclusiveStart: true,
-      inclusiveEnd: true,
-      transaction,
-    };
-    const gap = {
-      below: this.#first(table, down),
-      above: this.#first(table, { start: key, transaction }),
-    };
+    return known !== undefined && encloses(known, key) ? known : undefined;
+  }
+
+  /** Returns the verified gap around a key, given the first record in one direction. */
+  #complete(table: Table, key: Buffer, isReverse: boolean, first: Buffer | undefined): Gap {
+    const [other] = this.#verify(table, walkOptions(key, !isReverse, this.#transaction), 1);
+    const gap = isReverse ? { below: first, above: other } : { below: other, above: first };
     if (!encloses(gap, key)) throw this.#misplaced(table);
+    if (gap.below === undefined) this.#checkEdge(table, true, gap.above);
+    if (gap.above === undefined) this.#checkEdge(table, false, gap.below);
     this.#known[table] = gap;
     return gap;
   }
 
-  /** Verifies the first record of a range, and returns its key. */
-  #first(table: Table, options: RangeOptions): Buffer | undefined {
+  /** Verifies that a key is a table's last in one direction, or else that the table is empty. */
+  #checkEdge(table: Table, isReverse: boolean, key: Buffer | undefined): void {
+    const [edge] = this.#verify(table, walkOptions(undefined, !isReverse, this.#transaction), 1);
+    if (key === undefined ? edge !== undefined : !edge?.equals(key)) throw this.#misplaced(table);
+  }
+
+  /** Verifies up to `count` records of a walk, and returns their keys. */
+  #verify(table: Table, options: RangeOptions, count: number): Buffer[] {
     const { trees, lastChecksum } = this.#file;
+    const keys: Buffer[] = [];
     for (const { key, value } of trees[table]!.getRange(options)) {
       this.#corruptions.check(table, key, value, lastChecksum());
-      return key;
+      if (keys.push(key) === count) break;
     }
-    return undefined;
+    return keys;
   }
 
   #misplaced(table: Table): Error {
@@ -99,6 +128,36 @@ export class Gaps {
   }
 }
 
+/** Returns the bound at which a walk begins; undefined if that is an end of the table. */
+export function startOf({ from, to, reverse }: ScanBounds): Buffer | undefined {
+  return reverse ? to : from.length === 0 ? undefined : from;
+}
+
+/** Returns the options of a walk to the end of a tree. Only a forward walk includes its start. */
+export function walkOptions(
+  start: Buffer | undefined,
+  reverse: boolean,
+  transaction: Transaction,
+  offset = 0,
+): RangeOptions {
+  // Without `inclusiveEnd`, lmdb-js leaves the lowest possible key, one zero byte, out.
+  const options = {
+    start,
+    reverse,
+    exclusiveStart: reverse,
+    inclusiveEnd: true,
+    offset,
+    transaction,
+  };
+  return options as RangeOptions;
+}
+
+/** Returns whether a walk has left its bounds at a key. */
+export function isBeyond({ from, to, reverse }: ScanBounds, key: Buffer): boolean {
+  return reverse ? key.compare(from) < 0 : to !== undefined && key.compare(to) >= 0;
+}
+
+/** Returns whether a gap's lower record sorts before a key, and its upper record does not. */
 function encloses({ below, above }: Gap, key: Buffer): boolean {
   if (below !== undefined && below.compare(key) >= 0) return false;
   return above === undefined || above.compare(key) >= 0;

@@ -1,9 +1,14 @@
-/** The checks around a miss and a bound never take an intact store for a corrupt one. */
+/** The checks around a miss and a bound are few, and never take an intact store for a corrupt one. */
 
+import { join } from 'node:path';
 import t from 'tap';
-import { SortOrder, type Store } from '../../../../include/kvstore.ts';
+import { SortOrder, type Store, Table } from '../../../../include/kvstore.ts';
 import { createRandom, type Random } from '../../../../src/base/random.ts';
+import { createLmdbBase } from '../../../../src/kvstore/lmdb/base.ts';
+import { NO_RETRY } from '../../../../src/kvstore/lmdb/preallocate.ts';
 import { createLmdbLocation } from '../../../../src/kvstore/lmdb/store-directory.ts';
+import { openLmdbTrees } from '../../../../src/kvstore/lmdb/trees.ts';
+import { createLayeredMap } from '../../../../src/kvstore/map/layered-map.ts';
 import { WHOLE_KEY_BYTES_MAX } from '../../../../src/kvstore/map/long-keys.ts';
 import { openStore } from '../../../../src/kvstore/store.ts';
 import { createMemoryLocation } from '../../../../src/sim/disk/memory-base.ts';
@@ -13,6 +18,8 @@ import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 
 /** lmdb-js treats the lowest bytes specially. */
 const BYTES = '\x00\x01\x04\x05a\xfe\xff';
+
+const VALUE = Buffer.from('value');
 
 const FORMS = [
   {},
@@ -47,6 +54,34 @@ t.test('a key of one zero byte is the neighbour of the keys above it', async (t)
   t.match(store.range(rangeOf('\x00', '\x00', { sortOrder: SortOrder.Descend })), { count: 2 });
   t.equal(store.corruption(), undefined);
   await store.close();
+});
+
+t.test('a scan or a count opens few LMDB cursors', async (t) => {
+  const path = join(temporaryDirectory(t), 'store.lmdb');
+  const file = openLmdbTrees(path);
+  const map = createLayeredMap(createLmdbBase(path, file, NO_RETRY));
+  for (let key = 1_000; key < 3_000; key += 1) map.put(Table.Keys, Buffer.from(`${key}`), VALUE);
+  await map.flush();
+  const tree = file.trees[Table.Keys]!;
+  const opened = t.capture(tree, 'getRange', tree.getRange);
+  const boundsOf = (from: string, to: string, reverse = false) => {
+    return { from: Buffer.from(from), to: Buffer.from(to), reverse };
+  };
+  const scan = (from: string, to: string, reverse = false) => {
+    let keys = 0;
+    map.scan(Table.Keys, boundsOf(from, to, reverse), () => ++keys > 0);
+    return { keys, cursors: opened().length };
+  };
+  t.same(scan('1100', '1110'), { keys: 10, cursors: 1 }, 'from a key that exists');
+  t.same(scan('12', '13'), { keys: 100, cursors: 2 }, 'from a prefix');
+  t.same(scan('14', '15', true), { keys: 100, cursors: 2 }, 'in reverse');
+  t.same(scan('1600a', '1600b'), { keys: 0, cursors: 2 }, 'within a gap');
+  t.same(scan('1600c', '1600d'), { keys: 0, cursors: 0 }, 'within the same gap');
+  t.same(map.countSome(Table.Keys, boundsOf('1', '2'), 16_000), { count: 1_000, rest: undefined });
+  t.equal(opened().length, 10, 'three for the first key, five probes, the count and its end');
+  const part = map.countSome(Table.Keys, boundsOf('1', '3'), 1_500);
+  t.same(part, { count: 1_500, rest: Buffer.from('2500') });
+  await map.close();
 });
 
 for (let seed = 1; seed <= Number(process.env.SEEDS ?? 4); seed += 1) {

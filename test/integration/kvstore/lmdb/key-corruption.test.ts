@@ -129,6 +129,33 @@ t.test('after a bit flip in a key, a read is right or fails, and a scrub agrees'
   t.ok(failedCount > 0, 'some flips make a read fail');
 });
 
+t.test('after the length of a key has become zero, a read is right or fails', async (t) => {
+  const { directory, path } = await fill(t);
+  const sound = readFileSync(path);
+  const read = (store: Store): unknown[] => [
+    ...readAll(store, 2),
+    ...[SortOrder.Ascend, SortOrder.Descend].map((sortOrder) => {
+      const found = store.range(rangeOf('\0', '\0', { sortOrder, keysOnly: true }));
+      return typeof found === 'number' ? found : `${found.kvs.length} keys`;
+    }),
+  ];
+  const intact = await openStore(createLmdbLocation(directory));
+  const answers = read(intact);
+  await intact.close();
+  for (const count of [0, 7, 200, KEY_COUNT - 1]) {
+    const key = Buffer.from(keyOf(count));
+    const rotten = Buffer.from(sound);
+    for (let at = sound.indexOf(key); at >= 0; at = sound.indexOf(key, at + 1)) {
+      if (sound.readUInt16LE(at - 2) === key.length) rotten.writeUInt16LE(0, at - 2);
+    }
+    writeFileSync(path, rotten);
+    const store = await openStore(createLmdbLocation(directory));
+    const other = read(store).filter((each, slot) => each !== answers[slot]);
+    t.same([...new Set(other)], [ErrorCode.DataLoss], keyOf(count));
+    await store.close();
+  }
+});
+
 t.test('a write that misses a corrupt key halts the store, and decides nothing', async (t) => {
   const key = keyOf(7);
   const isAbsent = compareOf(key, CompareTarget.Create, CompareResult.Equal, 0);
