@@ -26,7 +26,7 @@ import { assert } from '../../base/assert.ts';
 import { Spare } from '../../base/spare-memory.ts';
 import type { MapBase } from './base.ts';
 import { boundsOfWhole, getLong, hasLongKeys, isLong, writeLong } from './long-keys.ts';
-import { type EntryPairCursor, Overlay } from './overlay.ts';
+import { Overlay } from './overlay.ts';
 import {
   ALL_PAIRS,
   isEmptyRange,
@@ -38,7 +38,7 @@ import { countLong, LongKeyCursor } from './piece-walk.ts';
 import { SlabPool } from './slab-pool.ts';
 import { NO_ENTRY } from './sorted-entries.ts';
 
-/** Examining one overlay entry costs as much as counting this many keys in the base. */
+/** Looking up one overlay entry in the base costs as much as counting this many keys in the base. */
 const COUNTS_PER_ENTRY = 32;
 
 /** Creates a map on top of `base`, and takes ownership of it. */
@@ -86,8 +86,6 @@ class LayeredMap {
   readonly #spare: Spare<Overlay[]> = new Spare(() => []);
   /** The flush in flight. A failed flush is never cleared. */
   #flushing: Promise<void> | undefined;
-  /** Counts commits to the base. An entry's cached `isInBase` flag is valid for one epoch. */
-  #epoch = 0;
   /** Whether the base has long keys; undefined if not checked since the last commit. */
   #baseHasLongKeys: boolean | undefined;
   #scans = 0;
@@ -148,40 +146,24 @@ class LayeredMap {
   /** Counts the keys that are stored whole, that is, all but the long keys. */
   #countWhole(table: Table, bounds: ScanBounds | undefined, countMax: number): PartialCount {
     if (bounds === undefined || isEmptyRange(bounds)) return { count: 0, rest: undefined };
-    const { count, rest } = this.#base.countSome(table, bounds, countMax);
-    const { from } = bounds;
-    const to = rest ?? bounds.to;
-    const over = this.#countOverlayDelta(
-      table,
-      { from, to, reverse: false },
-      countMax / COUNTS_PER_ENTRY,
-    );
-    if (over.rest === undefined) return { count: count + over.count, rest };
-    const below = { from, to: over.rest, reverse: false };
-    const { count: belowCount } = this.#base.countSome(table, below, Number.POSITIVE_INFINITY);
-    return { count: belowCount + over.count, rest: over.rest };
-  }
-
-  /** Returns how much the overlays add to, or subtract from, the base's count. */
-  #countOverlayDelta(table: Table, bounds: ScanBounds, entriesMax: number): PartialCount {
-    const cursors = this.#overlayCursors(table, bounds);
-    let count = 0;
-    for (let entries = 0; ; entries += 1) {
-      const top = smallest(cursors);
-      const key = top?.key;
-      if (top === undefined || key === undefined) return { count, rest: undefined };
-      if (entries >= entriesMax && entries > 0) return { count, rest: key };
-      let isInBase = top.isInBase(this.#epoch);
-      if (isInBase === undefined) {
-        isInBase = this.#base.has(table, key);
-        top.cacheIsInBase(this.#epoch, isInBase);
-      }
-      if (!top.isDeletion) count += 1;
-      if (isInBase) count -= 1;
-      for (const cursor of cursors) {
-        if (cursor === top || cursor.key?.equals(key)) cursor.advance();
-      }
-    }
+    const upTo = (key: Buffer | undefined): ScanBounds => {
+      return { from: bounds.from, to: key ?? bounds.to, reverse: false };
+    };
+    const active = this.#active.tables[table]!;
+    const frozen = this.#frozen?.tables[table];
+    const lookupsMax = Math.max(1, countMax / COUNTS_PER_ENTRY);
+    let rest = active.countLimit(upTo(undefined), lookupsMax);
+    rest = frozen?.countLimit(upTo(rest), lookupsMax) ?? rest;
+    const inBase = this.#base.countSome(table, upTo(rest), countMax);
+    rest = inBase.rest ?? rest;
+    const isInBase = (key: Buffer): boolean => this.#base.has(table, key);
+    const isBelowActive = (key: Buffer): boolean => {
+      const entry = frozen?.find(key) ?? NO_ENTRY;
+      return entry === NO_ENTRY ? isInBase(key) : !frozen!.isDeletion(entry);
+    };
+    const frozenChange = frozen?.countChange(upTo(rest), isInBase) ?? 0;
+    const count = inBase.count + frozenChange + active.countChange(upTo(rest), isBelowActive);
+    return { count, rest };
   }
 
   flush(): Promise<void> {
@@ -192,7 +174,6 @@ class LayeredMap {
     this.#active = this.#spare.value.pop() ?? new Overlay(this.#slabs);
     this.#flushing = this.#base.write(frozen.share()).then(() => {
       this.#base.refresh();
-      this.#epoch += 1;
       this.#baseHasLongKeys = undefined;
       this.#frozen = undefined;
       frozen.clear();
@@ -235,30 +216,12 @@ class LayeredMap {
 
   #wholeCursors(table: Table, bounds: ScanBounds | undefined): PairCursor[] {
     if (bounds === undefined || isEmptyRange(bounds)) return [];
-    const cursors: PairCursor[] = this.#overlayCursors(table, bounds);
+    const cursors: PairCursor[] = [];
+    this.#active.tables[table]!.pushCursors(bounds, cursors);
+    this.#frozen?.tables[table]?.pushCursors(bounds, cursors);
     cursors.push(this.#base.cursor(table, bounds));
     return cursors;
   }
-
-  #overlayCursors(table: Table, bounds: ScanBounds): EntryPairCursor[] {
-    const cursors: EntryPairCursor[] = [];
-    this.#active.tables[table]!.pushCursors(bounds, cursors);
-    if (this.#frozen !== undefined) this.#frozen.tables[table]!.pushCursors(bounds, cursors);
-    return cursors;
-  }
-}
-
-/**
- * Returns the cursor with the smallest key; the topmost layer wins a tie. Returns undefined if all
- * cursors are exhausted.
- */
-function smallest(cursors: readonly EntryPairCursor[]): EntryPairCursor | undefined {
-  let found: EntryPairCursor | undefined;
-  for (const cursor of cursors) {
-    if (cursor.key === undefined) continue;
-    if (found?.key === undefined || cursor.key.compare(found.key) < 0) found = cursor;
-  }
-  return found;
 }
 
 /** Wraps a snapshot so that long keys appear in their own tables, in key order. */

@@ -34,13 +34,11 @@ export const RISES_BEFORE_TAIL = 64;
 /** Initial capacity of a table, in entries. */
 const ENTRIES_MIN = 128;
 
-/** A cursor over an overlay's entries. */
-export type EntryPairCursor = PairCursor & {
-  readonly isDeletion: boolean;
-  /** Returns whether the base has the key, if that was cached in this epoch; else undefined. */
-  readonly isInBase: (epoch: number) => boolean | undefined;
-  readonly cacheIsInBase: (epoch: number, isInBase: boolean) => void;
-};
+/** Whether the layers below have an entry's key. Their flushes do not change that. */
+const Below = { Unknown: 0, Absent: 1, Present: 2 } as const;
+
+/** The cost of counting an entry whose Below is known, as a part of one lookup. */
+const KNOWN_ENTRY_LOOKUPS = 1 / 4;
 
 /** One table of an overlay. */
 export class OverlayTable {
@@ -51,8 +49,8 @@ export class OverlayTable {
   #count = 0;
   /** Indexes the entries that are not in the tail. */
   readonly #index: EntryIndex;
-  /** Per entry, the cached `isInBase` flag and the epoch in which it was set. */
-  #inBaseFlags = new Int32Array(0);
+  /** A value of Below per entry. The first count allocates it. */
+  #below = new Int32Array(0);
   readonly #order: EntryOrder;
   readonly #sorted: SortedEntries;
   readonly #tail: Tail;
@@ -120,32 +118,64 @@ export class OverlayTable {
   }
 
   /** Appends cursors that together cover the entries within bounds. */
-  pushCursors(bounds: ScanBounds, cursors: EntryPairCursor[]): void {
-    if (this.#tail.count > 0) cursors.push(new OverlayCursor(this, this.#tail.walk(bounds)));
-    if (this.#index.count > 0) cursors.push(new OverlayCursor(this, this.#sorted.walk(bounds)));
-  }
-
-  isInBase(entry: number, epoch: number): boolean | undefined {
-    const note = this.#inBaseFlags[entry] ?? 0;
-    return note >> 1 === epoch + 1 ? (note & 1) === 1 : undefined;
-  }
-
-  cacheIsInBase(entry: number, epoch: number, isInBase: boolean): void {
-    if (this.#inBaseFlags.length < this.#addresses.length) {
-      this.#inBaseFlags = grown(this.#inBaseFlags, this.#addresses.length);
+  pushCursors(bounds: ScanBounds, cursors: PairCursor[]): void {
+    for (const walk of this.#walks(bounds)) {
+      if (walk.entry !== NO_ENTRY) cursors.push(new OverlayCursor(this, walk));
     }
-    this.#inBaseFlags[entry] = ((epoch + 1) << 1) | (isInBase ? 1 : 0);
+  }
+
+  /**
+   * Returns a key within ascending bounds before which neither the tail nor the index costs more to
+   * count than `lookupsMax` lookups below, or undefined if neither does in all.
+   */
+  countLimit(bounds: ScanBounds, lookupsMax: number): Buffer | undefined {
+    let first = NO_ENTRY;
+    for (const walk of this.#walks(bounds)) {
+      for (let cost = 0; cost < lookupsMax && walk.entry !== NO_ENTRY; walk.advance()) {
+        cost += this.#below[walk.entry] ? KNOWN_ENTRY_LOOKUPS : 1;
+      }
+      if (walk.entry === NO_ENTRY) continue;
+      if (first === NO_ENTRY || this.#order.compare(walk.entry, first) < 0) first = walk.entry;
+    }
+    return first === NO_ENTRY ? undefined : this.keyOf(first);
+  }
+
+  /**
+   * Returns how much the entries within bounds add to, or subtract from, the count of the layers
+   * below.
+   *
+   * @param isBelow whether those layers have a key; called once per entry until `clear`
+   */
+  countChange(bounds: ScanBounds, isBelow: (key: Buffer) => boolean): number {
+    if (this.#below.length < this.#count) this.#below = grown(this.#below, this.#addresses.length);
+    const below = this.#below;
+    let change = 0;
+    for (const walk of this.#walks(bounds)) {
+      for (let { entry } = walk; entry !== NO_ENTRY; { entry } = walk) {
+        below[entry] ||= isBelow(this.keyOf(entry)) ? Below.Present : Below.Absent;
+        change += Number(!this.isDeletion(entry)) - Number(below[entry] === Below.Present);
+        walk.advance();
+      }
+    }
+    return change;
   }
 
   /** Removes all entries, and keeps the memory for reuse. */
   clear(): void {
     this.#index.clear();
-    if (this.#inBaseFlags.length > 0) this.#inBaseFlags.fill(0);
+    this.#below.fill(Below.Unknown);
     this.#count = 0;
     this.#sorted.clear();
     this.#tail.clear();
     this.#greatest = NO_ENTRY;
     this.#riseCount = 0;
+  }
+
+  #walks(bounds: ScanBounds): (EntryWalk | TailWalk)[] {
+    const walks: (EntryWalk | TailWalk)[] = [];
+    if (this.#tail.count > 0) walks.push(this.#tail.walk(bounds));
+    if (this.#index.count > 0) walks.push(this.#sorted.walk(bounds));
+    return walks;
   }
 
   #isAboveAll(key: Buffer): boolean {
@@ -188,7 +218,7 @@ function grown(numbers: Int32Array<ArrayBuffer>, length: number): Int32Array<Arr
 }
 
 /** Adapts an iterator over a table's entries to a cursor over pairs. */
-class OverlayCursor implements EntryPairCursor {
+class OverlayCursor implements PairCursor {
   key: Buffer | undefined;
   readonly #table: OverlayTable;
   readonly #walk: EntryWalk | TailWalk;
@@ -203,24 +233,12 @@ class OverlayCursor implements EntryPairCursor {
     return this.#table.valueOf(this.#walk.entry);
   }
 
-  get isDeletion(): boolean {
-    return this.#table.isDeletion(this.#walk.entry);
-  }
-
   advance(): void {
     this.#walk.advance();
     this.#settle();
   }
 
   close(): void {}
-
-  isInBase(epoch: number): boolean | undefined {
-    return this.#table.isInBase(this.#walk.entry, epoch);
-  }
-
-  cacheIsInBase(epoch: number, isInBase: boolean): void {
-    this.#table.cacheIsInBase(this.#walk.entry, epoch, isInBase);
-  }
 
   #settle(): void {
     const { entry } = this.#walk;

@@ -74,10 +74,12 @@ function visitMerged(
   for (;;) {
     let nearest: PairCursor | undefined;
     let key: Buffer | undefined;
+    let isTied = false;
     for (let slot = 0; slot < cursors.length; slot += 1) {
       const cursor = cursors[slot]!;
       if (cursor.key === undefined) continue;
       const order = key === undefined ? -1 : cursor.key.compare(key);
+      isTied ||= order === 0;
       if (key !== undefined && (isReverse ? order <= 0 : order >= 0)) continue;
       nearest = cursor;
       key = cursor.key;
@@ -87,7 +89,7 @@ function visitMerged(
     // Lower layers hold an older pair of the same key.
     for (let slot = 0; slot < cursors.length; slot += 1) {
       const cursor = cursors[slot]!;
-      if (cursor === nearest || cursor.key?.equals(key)) cursor.advance();
+      if (cursor === nearest || (isTied && cursor.key?.equals(key))) cursor.advance();
     }
     if (!(value === undefined ? visitDeleted(key) : visit(key, value))) return;
   }

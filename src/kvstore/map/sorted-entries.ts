@@ -108,8 +108,8 @@ export class SortedEntries {
   }
 
   #placePending(): void {
+    if (this.#placedCount === this.#addedCount) return;
     const pending = this.#added.subarray(this.#placedCount, this.#addedCount);
-    if (pending.length === 0) return;
     this.#placedCount = this.#addedCount;
     const isInserted = pending.length <= INSERTED_MAX;
     if (
@@ -254,6 +254,8 @@ export class EntryWalk {
   readonly #end: Buffer | undefined;
   #piece: Piece;
   #slot: number;
+  /** Whether the walk ends within its current piece. */
+  #isLastPiece: boolean;
 
   constructor(sorted: SortedEntries, order: EntryOrder, bounds: ScanBounds) {
     this.#sorted = sorted;
@@ -268,6 +270,7 @@ export class EntryWalk {
         ? entries.length
         : entrySlot(entries, (entry) => order.compareKey(entry, begin));
     if (bounds.reverse) this.#slot -= 1;
+    this.#isLastPiece = this.#endsIn(this.#piece);
     this.#settle();
   }
 
@@ -283,10 +286,16 @@ export class EntryWalk {
       const next = this.#sorted.nextPiece(this.#piece, this.#end, this.#isReverse);
       if (next === undefined) break;
       this.#piece = next;
+      this.#isLastPiece = this.#endsIn(next);
       this.#slot = this.#isReverse ? next.entries.length - 1 : 0;
       entry = next.entries[this.#slot];
     }
-    this.entry = entry === undefined || this.#isOutside(entry) ? NO_ENTRY : entry;
+    this.entry =
+      entry === undefined || (this.#isLastPiece && this.#isOutside(entry)) ? NO_ENTRY : entry;
+  }
+
+  #endsIn({ entries }: Piece): boolean {
+    return entries.length > 0 && this.#isOutside(entries.at(this.#isReverse ? 0 : -1)!);
   }
 
   #isOutside(entry: number): boolean {

@@ -45,7 +45,7 @@ export class Tail {
   /** Returns an iterator over the entries within bounds. It is valid until the next change. */
   walk({ from, to, reverse }: ScanBounds): TailWalk {
     const end = to === undefined ? this.count : this.#slotOf(to, rankOf(to));
-    return new TailWalk(this.#entries.subarray(this.#slotOf(from, rankOf(from)), end), reverse);
+    return new TailWalk(this.#entries, this.#slotOf(from, rankOf(from)), end, reverse);
   }
 
   /** Removes all entries, and keeps the memory for reuse. */
@@ -90,18 +90,20 @@ export class TailWalk {
   entry: number = NO_ENTRY;
   readonly #entries: Int32Array;
   readonly #isReverse: boolean;
-  #leftCount: number;
+  #start: number;
+  #end: number;
 
-  constructor(entries: Int32Array, isReverse: boolean) {
+  /** Covers the slots from `start` up to, but excluding, `end`. */
+  constructor(entries: Int32Array, start: number, end: number, isReverse: boolean) {
     this.#entries = entries;
+    this.#start = start;
+    this.#end = end;
     this.#isReverse = isReverse;
-    this.#leftCount = entries.length;
     this.advance();
   }
 
   advance(): void {
-    this.#leftCount -= 1;
-    const slot = this.#isReverse ? this.#leftCount : this.#entries.length - 1 - this.#leftCount;
-    this.entry = this.#leftCount < 0 ? NO_ENTRY : this.#entries[slot]!;
+    if (this.#start >= this.#end) this.entry = NO_ENTRY;
+    else this.entry = this.#entries[this.#isReverse ? --this.#end : this.#start++]!;
   }
 }

@@ -4,6 +4,7 @@ import t from 'tap';
 import { Table } from '../../../../include/kvstore.ts';
 import { createRandom } from '../../../../src/base/random.ts';
 import { Overlay } from '../../../../src/kvstore/map/overlay.ts';
+import { ALL_PAIRS } from '../../../../src/kvstore/map/pair-cursor.ts';
 import { SLAB_BYTES, SlabPool } from '../../../../src/kvstore/map/slab-pool.ts';
 import { Records } from '../../../../src/kvstore/map/slabs.ts';
 import { NO_ENTRY } from '../../../../src/kvstore/map/sorted-entries.ts';
@@ -44,6 +45,30 @@ t.test('the cost per key stays low in a revision that changes many keys', async 
   t.equal(table.find(encodeRevisionKey(3, 6)), NO_ENTRY);
   t.not(table.find(encodeRevisionKey(3, 5)), NO_ENTRY);
   t.equal(table.count, changes + 2);
+});
+
+t.test('a count asks the layers below about each entry once', async (t) => {
+  const overlay = new Overlay();
+  const table = overlay.tables[Table.Keys]!;
+  const write = (key: string, value?: string): void =>
+    table.write(Buffer.from(key), value === undefined ? undefined : Buffer.from(value));
+  const asked: string[] = [];
+  const count = (): number =>
+    table.countChange(ALL_PAIRS, (key) => {
+      asked.push(key.toString());
+      return key.toString().startsWith('old');
+    });
+  for (const key of ['new 1', 'new 2', 'new 3', 'old 1']) write(key, 'value');
+  for (const key of ['new 3', 'old 2']) write(key);
+  t.same(table.countLimit(ALL_PAIRS, 3), Buffer.from('old 1'));
+  t.equal(count(), 1);
+  write('old 1');
+  t.equal(count(), 0);
+  t.same(asked, ['new 1', 'new 2', 'new 3', 'old 1', 'old 2']);
+  t.equal(table.countLimit(ALL_PAIRS, 3), undefined, 'known entries cost less');
+  overlay.clear();
+  write('old 3', 'value');
+  t.equal(count(), 0, 'an entry does not inherit the answer for an earlier one');
 });
 
 t.test('the size of an overlay includes its stale records', async (t) => {
