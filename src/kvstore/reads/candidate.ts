@@ -11,6 +11,7 @@ import {
   headKey,
   headMain,
   headSub,
+  landmarkAbove,
   leaseOf,
   REVISION_KEY_BYTES,
   versionOf,
@@ -90,7 +91,7 @@ function findInChain(
   chain: Buffer,
   revision: number,
 ): { readonly record: Buffer; readonly main: number } | undefined {
-  copyFrom(chain, chain.length - REVISION_KEY_BYTES, scratchKey);
+  copyFrom(chain, landmarkAbove(chain, revision), scratchKey);
   for (;;) {
     const record = state.map.borrow(Table.Revisions, scratchKey);
     if (record === undefined) throw missingRevisionError(state);
@@ -116,16 +117,22 @@ export function fetch(state: StoreState, candidate: Candidate): Buffer {
   return candidate.value;
 }
 
-/** Returns a value for a list, through the cache. It is valid only until the map's next read. */
-export function borrow(state: StoreState, candidate: Candidate): Buffer {
+/**
+ * Returns a value for a list, through the cache.
+ * @param isKept whether the value must stay valid after the map's next read
+ */
+export function listedValue(state: StoreState, candidate: Candidate, isKept: boolean): Buffer {
   if (candidate.value !== undefined) return candidate.value;
+  const { modRevision } = candidate;
   const keyRecord = recordOf(candidate);
   const cache = state.valueCache.value;
-  const id = cacheIdOf(candidate.modRevision, headSub(keyRecord));
+  // The newest revision may belong to the plan of a transaction, which can be discarded.
+  const isFinal = modRevision < state.revision || !state.hasOpenEffects;
+  const id = isFinal ? cacheIdOf(modRevision, headSub(keyRecord)) : undefined;
   const cached = id === undefined ? undefined : cache.get(id);
   if (cached !== undefined) return cached;
   copyFrom(keyRecord, keyRecord.length - REVISION_KEY_BYTES, scratchKey);
-  const record = state.map.borrow(Table.Revisions, scratchKey);
+  const record = (isKept ? state.map.get : state.map.borrow)(Table.Revisions, scratchKey);
   if (record === undefined) throw missingRevisionError(state);
   const value = storedValue(record);
   if (id !== undefined) cache.offer(id, value);

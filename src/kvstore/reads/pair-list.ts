@@ -4,7 +4,8 @@ import type { KeyValue, PairSink, RangeRequest } from '../../../include/kvstore.
 import { ErrorCode } from '../../../include/rpc.ts';
 import { NO_VALUE } from '../records/revision.ts';
 import type { StoreState } from '../state/store-state.ts';
-import { borrow, type Candidate, fetch, toPair } from './candidate.ts';
+import { type Candidate, fetch, listedValue, toPair } from './candidate.ts';
+import { isSingleKey } from './key-range.ts';
 
 /** Bytes charged per pair in a response, in addition to its key and value. */
 export const PAIR_BYTES = 64;
@@ -66,8 +67,7 @@ export class PairList {
       this.hasMore = true;
       return false;
     }
-    const read = sink === undefined ? fetch : borrow;
-    const kv = toPair(candidate, keysOnly ? NO_VALUE : read(state, candidate));
+    const kv = toPair(candidate, keysOnly ? NO_VALUE : this.#valueOf(state, candidate));
     const pairBytes = this.pairBytes + kv.key.length + kv.value.length;
     const overheadBytes = hold === undefined ? 0 : this.count * PAIR_BYTES;
     if (pageBytes > 0 && pairBytes + overheadBytes > pageBytes && this.count > 0) {
@@ -83,5 +83,10 @@ export class PairList {
       this.errorCode = ErrorCode.ReplyTooLarge;
     }
     return this.errorCode === 0;
+  }
+
+  #valueOf(state: StoreState, candidate: Candidate): Buffer {
+    if (isSingleKey(this.#request)) return fetch(state, candidate);
+    return listedValue(state, candidate, this.#sink === undefined);
   }
 }

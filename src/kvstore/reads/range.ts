@@ -22,7 +22,7 @@ import { ErrorCode, supports } from '../../../include/rpc.ts';
 import { revisionBytes } from '../records/revision.ts';
 import type { SortedKeys } from '../state/sorted-keys.ts';
 import type { StoreState } from '../state/store-state.ts';
-import { asOf, type Candidate, fetch, isGone } from './candidate.ts';
+import { asOf, type Candidate, isGone, listedValue } from './candidate.ts';
 import { countKeys } from './count.ts';
 import { boundsOf, boundsOfSpan, isSingleKey } from './key-range.ts';
 import { isLogicallyDeleted } from './live-keys.ts';
@@ -209,13 +209,13 @@ function* readSorted(
     if (!passes(request, candidate)) return true;
     candidates.push(candidate);
     // A value may be a view of its record, and then retains the whole record.
-    const value = needsValues ? fetch(budget.state(), candidate) : undefined;
+    const value = needsValues ? listedValue(budget.state(), candidate, true) : undefined;
     const recordBytes = value === undefined ? 0 : revisionBytes(candidate.key, value);
     spendBytes(budget, recordBytes);
     sizeBytes += candidate.key.length + recordBytes + PAIR_BYTES;
     budget.heldBytes += candidate.key.length + recordBytes + MEMORY_PAIR_BYTES;
     // An older revision of a key comes with its value, and all of them may not fit into memory.
-    if (!needsValues) candidate.value = undefined;
+    candidate.value = value;
     const holdsTooMuch =
       returnsMany && candidates.length > SELECT_PAIRS_MAX && sizeBytes > bytesMax;
     if (sizeBytes > sortBytesMax || holdsTooMuch) pairs.errorCode = ErrorCode.ReplyTooLarge;
@@ -252,7 +252,7 @@ function* addAll<Item>(
   candidateOf: (item: Item) => Candidate,
 ): Steps<void> {
   for (const item of items) {
-    yield* yieldIfSpent(budget);
+    if (budget.visitsLeft <= 0) yield* yieldIfSpent(budget);
     if (isGone(budget.state(), revision)) pairs.errorCode = ErrorCode.Compacted;
     if (pairs.errorCode !== 0 || !addPair(budget, pairs, candidateOf(item))) return;
   }

@@ -2,6 +2,7 @@
 
 import { SortOrder, SortTarget } from '../../../include/kvstore.ts';
 import { assert } from '../../base/assert.ts';
+import { compareBytes } from '../map/slabs.ts';
 import type { Order } from '../state/sorted-keys.ts';
 import type { Candidate } from './candidate.ts';
 import { type StepBudget, type Steps, yieldIfSpent } from './steps.ts';
@@ -13,6 +14,9 @@ const RUN_LENGTH = 512;
 
 /** Sorting or merging this many candidates takes as long as visiting one key. */
 const SORTS_PER_VISIT = 4;
+
+/** Values that differ within this many bytes are compared faster by a loop than by native code. */
+const LOOP_BYTES_MAX = 16;
 
 /** Sorts candidates in steps. To sort by value, the caller must fetch the values first. */
 export function* sortCandidates(
@@ -88,8 +92,13 @@ function comparison(target: SortTarget): Compare {
     case SortTarget.Mod:
       return (a, b) => a.modRevision - b.modRevision;
     case SortTarget.Value:
-      return (a, b) => fetchedValue(a).compare(fetchedValue(b));
+      return (a, b) => compareValues(fetchedValue(a), fetchedValue(b));
   }
+}
+
+function compareValues(a: Buffer, b: Buffer): number {
+  const headBytes = Math.min(a.length, b.length, LOOP_BYTES_MAX);
+  return compareBytes(a, 0, headBytes, b, 0, headBytes) || a.compare(b);
 }
 
 function fetchedValue({ value }: Candidate): Buffer {

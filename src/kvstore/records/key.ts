@@ -129,6 +129,13 @@ export function headSub(record: Buffer): number {
   return record.readUInt32BE(record.length - 4);
 }
 
+/** Returns the offset of the oldest landmark above a revision. The newest must be above it. */
+export function landmarkAbove(record: Buffer, revision: number): number {
+  let offset = LANDMARKS_OFFSET;
+  while (readCounter(record, offset) <= revision) offset += REVISION_KEY_BYTES;
+  return offset;
+}
+
 /** Returns whether the key's newest change is older than (main, sub). */
 export function isHeadBefore(record: Buffer, main: number, sub: number): boolean {
   const head = headMain(record);

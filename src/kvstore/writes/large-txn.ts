@@ -37,7 +37,6 @@ import {
 import { ErrorCode } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
 import { keyAfter } from '../../base/key-prefix.ts';
-import { Spare } from '../../base/spare-memory.ts';
 import { isEmptyRange } from '../map/pair-cursor.ts';
 import { createScratchMap } from '../map/scratch-map.ts';
 import { countKeys } from '../reads/count.ts';
@@ -49,7 +48,6 @@ import { type StepBudget, type Steps, visitsOf, yieldIfSpent } from '../reads/st
 import { CountCache } from '../state/count-cache.ts';
 import { createQuotaTable, type QuotaTable } from '../state/quota-table.ts';
 import type { StoreState } from '../state/store-state.ts';
-import { ValueCache } from '../state/value-cache.ts';
 import { checkQuotasInSteps } from './check-quotas.ts';
 import { deferDeletion } from './deletions.ts';
 import { withinQuotaStep } from './quota-counters.ts';
@@ -170,7 +168,6 @@ export function scratchState(state: StoreState): StoreState {
     ...state,
     map: createScratchMap(state.map),
     hasOpenEffects: true,
-    valueCache: new Spare(() => new ValueCache()),
     counts: new CountCache(),
     deletions: [...state.deletions],
     oversized: { ...state.oversized },

@@ -60,14 +60,19 @@ for (const home of HOMES) {
 }
 
 /** Creates a store location whose map counts the pairs that it returns. */
-function countingHome(): { home: StoreLocation; take: () => number } {
+function countingHome(): { home: StoreLocation; take: () => number; borrowCount: () => number } {
   let visits = 0;
+  let borrows = 0;
   const memory = createMemoryLocation();
   const counting = (map: ByteMap): ByteMap => ({
     ...map,
     get: (table, key) => {
       visits += 1;
       return map.get(table, key);
+    },
+    borrow: (table, key) => {
+      borrows += 1;
+      return map.borrow(table, key);
     },
     scan: (table, bounds, visit, visitDeleted) =>
       map.scan(
@@ -91,7 +96,7 @@ function countingHome(): { home: StoreLocation; take: () => number } {
     visits = 0;
     return taken;
   };
-  return { home, take };
+  return { home, take, borrowCount: () => borrows };
 }
 
 t.test('an uncounted page visits few more keys than it returns, at any revision', async (t) => {
@@ -115,6 +120,21 @@ t.test('an uncounted page visits few more keys than it returns, at any revision'
   t.ok(cost({ limit: 10, revision }) <= 80);
   t.ok(cost({ pageBytes: 110, revision }) <= 80);
   t.ok(cost({ pageBytes: 110, sortOrder: SortOrder.Descend, revision }) <= 80);
+  await store.close();
+});
+
+t.test('a read of an older revision starts at the nearest landmark of its key', async (t) => {
+  const { home, borrowCount } = countingHome();
+  const store = await openStore(home);
+  // The landmarks of a chain of 15 are its revisions 8, 12, 14 and 15.
+  for (let version = 1; version <= 15; version += 1) applyPut(store, 'key', `${version}`);
+  const first = store.revision() - 14;
+  for (const version of [7, 11, 13, 14]) {
+    const before = borrowCount();
+    const result = store.range(rangeOf('key', '', { revision: first + version - 1 }));
+    t.match(result, { kvs: [{ version }] });
+    t.equal(borrowCount() - before, 1, `one link leads to version ${version}`);
+  }
   await store.close();
 });
 

@@ -1,6 +1,16 @@
 import t from 'tap';
-import { RECENT_BYTES_MAX } from '../../../../include/kvstore.ts';
+import { RECENT_BYTES_MAX, SortOrder, SortTarget } from '../../../../include/kvstore.ts';
 import { cacheIdOf, ValueCache } from '../../../../src/kvstore/state/value-cache.ts';
+import { openStore } from '../../../../src/kvstore/store.ts';
+import { createMemoryLocation } from '../../../../src/sim/disk/memory-base.ts';
+import { applyPut, entry, STEPPED_LIMITS } from '../../../support/kvstore/entries.ts';
+import {
+  putOp,
+  rangeOf,
+  rangeOp,
+  showRange,
+  txnOf,
+} from '../../../support/kvstore/store-requests.ts';
 
 const VALUE_BYTES = 8_000;
 const MOST = RECENT_BYTES_MAX / VALUE_BYTES;
@@ -35,6 +45,34 @@ t.test('a value is cached only when it is read again', async (t) => {
   t.equal(recent.sizeBytes, 0);
   recent.offer(3_000_000, value);
   t.strictSame(recent.get(3_000_000), value);
+});
+
+t.test('a sort and a transaction list through the cache, and a get does not', async (t) => {
+  const store = await openStore(createMemoryLocation());
+  for (const key of ['a', 'b', 'c']) applyPut(store, key, 'value');
+  const addedBytes = (read: () => unknown): number => {
+    const before = store.cachedBytes();
+    for (let count = 0; count < 3; count += 1) read();
+    return store.cachedBytes() - before;
+  };
+  const byValue = { sortTarget: SortTarget.Value, sortOrder: SortOrder.Ascend };
+  t.equal(
+    addedBytes(() => store.range(rangeOf('a'))),
+    0,
+  );
+  t.ok(addedBytes(() => store.range(rangeOf('a', 'b', byValue))) > 0);
+  t.ok(addedBytes(() => store.beginReadTxn(txnOf([], [rangeOp('b', 'c')]))) > 0);
+  await store.close();
+});
+
+t.test('a value of a discarded transaction plan is not cached', async (t) => {
+  const store = await openStore(createMemoryLocation(), STEPPED_LIMITS);
+  for (let count = 0; count < 30; count += 1) applyPut(store, `k${count}`, 'value');
+  const planned = txnOf([], [putOp('key', 'planned'), rangeOp('k', 'l'), rangeOp('k', 'l')]);
+  while (!store.prepareTxn(planned));
+  entry(store, () => store.txn(txnOf([], [putOp('key', 'applied')])));
+  t.match(showRange(store.range(rangeOf('key', 'kez'))), 'key=applied');
+  await store.close();
 });
 
 t.test('a large value is not cached', async (t) => {
