@@ -329,7 +329,8 @@ class View implements ByteMapSnapshot {
         const shared = tree.getBinaryFast(key, this.#options);
         if (shared === undefined) throw this.#corruptions.corruption('a listed key has no value');
         const value = this.#checkedValue(table, key, shared);
-        if (isBeyond(bounds, key) || !visit(key, value)) return;
+        if (isBeyond(bounds, key)) return this.#gaps.checkStop(table, bounds, last, key);
+        if (!visit(key, value)) return;
         last = key;
       }
       this.#gaps.checkEnd(table, bounds, last);
@@ -371,6 +372,9 @@ class View implements ByteMapSnapshot {
     let { from } = bounds;
     this.#checkSearch(table, from);
     if (this.#gaps.isKnownEmpty(table, bounds)) return { count: 0, rest: undefined };
+    // The search for another key may have verified the gap, so the count starts at a record.
+    from = this.#gaps.knownAbove(table, from) ?? from;
+    if (from !== bounds.from) this.#checkSearch(table, from);
     let count = 0;
     while (Number.isFinite(most)) {
       const stride = Math.min(count + COUNT_PROBE_KEYS_MIN, most - count);
@@ -444,7 +448,9 @@ class LmdbCursor implements PairCursor {
     }
     const { key, value } = next.value;
     this.#corruptions.check(this.#table, key, value, this.#lastChecksum());
-    this.key = isBeyond(this.#bounds, key) ? undefined : key;
+    const isPast = isBeyond(this.#bounds, key);
+    if (isPast) this.#gaps.checkStop(this.#table, this.#bounds, this.key, key);
+    this.key = isPast ? undefined : key;
     this.value = value;
     return key;
   }

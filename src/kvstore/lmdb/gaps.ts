@@ -7,8 +7,10 @@
  * search ends at the edge of another leaf, and the two records do not enclose the place.
  *
  * A walk is given no end, and stops at the first intact record beyond its bounds. LMDB would also
- * stop at a corrupt key that only seems to be beyond them. lmdb-js reports a key whose length has
- * become zero as the end of the table, so each such end is verified by a walk from that end.
+ * stop at a corrupt key that only seems to be beyond them. A corrupt page number can lead a walk to
+ * intact records elsewhere, so a search for that record must confirm its neighbour. lmdb-js reports
+ * a key whose length has become zero as the end of the table, so each such end is verified by a
+ * walk from that end.
  *
  * A check changes no result: it returns, or throws StoreCorruption. Errors of LMDB pass through.
  */
@@ -51,7 +53,21 @@ export class Gaps {
     const { reverse } = bounds;
     const bound = startOf(bounds);
     if (bound === undefined || (!reverse && first?.equals(bound))) return;
-    if (this.#knownAround(table, bound) === undefined) this.#complete(table, bound, reverse, first);
+    const gap = this.#knownAround(table, bound) ?? this.#complete(table, bound, reverse, first);
+    if (!isSame(first, reverse ? gap.below : gap.above)) throw this.#misplaced(table);
+  }
+
+  /**
+   * Verifies that a walk has skipped nothing between its last key and the one beyond its bounds.
+   *
+   * @param last undefined if the walk has found no key. checkStart then covers a bound.
+   */
+  checkStop(table: Table, bounds: ScanBounds, last: Buffer | undefined, beyond: Buffer): void {
+    if (last === undefined && startOf(bounds) !== undefined) return;
+    const { from, to, reverse } = bounds;
+    const end = reverse ? from : to!;
+    const gap = this.#knownAround(table, end) ?? this.#complete(table, end, reverse, beyond);
+    if (!isSame(last, reverse ? gap.above : gap.below)) throw this.#misplaced(table);
   }
 
   /**
@@ -69,6 +85,11 @@ export class Gaps {
     const gap = this.#knownAround(table, from);
     if (gap === undefined) return false;
     return gap.above === undefined || (to !== undefined && gap.above.compare(to) >= 0);
+  }
+
+  /** Returns the first record's key from a key on, if the last verified gap tells. */
+  knownAbove(table: Table, key: Buffer): Buffer | undefined {
+    return this.#knownAround(table, key)?.above;
   }
 
   /**
@@ -97,7 +118,9 @@ export class Gaps {
 
   /** Returns the verified gap around a key, given the first record in one direction. */
   #complete(table: Table, key: Buffer, isReverse: boolean, first: Buffer | undefined): Gap {
-    const [other] = this.#verify(table, walkOptions(key, !isReverse, this.#transaction), 1);
+    const back = walkOptions(first ?? key, !isReverse, this.#transaction);
+    back.exclusiveStart ||= first !== undefined;
+    const [other] = this.#verify(table, back, 1);
     const gap = isReverse ? { below: first, above: other } : { below: other, above: first };
     if (!encloses(gap, key)) throw this.#misplaced(table);
     if (gap.below === undefined) this.#checkEdge(table, true, gap.above);
@@ -109,7 +132,7 @@ export class Gaps {
   /** Verifies that a key is a table's last in one direction, or else that the table is empty. */
   #checkEdge(table: Table, isReverse: boolean, key: Buffer | undefined): void {
     const [edge] = this.#verify(table, walkOptions(undefined, !isReverse, this.#transaction), 1);
-    if (key === undefined ? edge !== undefined : !edge?.equals(key)) throw this.#misplaced(table);
+    if (!isSame(key, edge)) throw this.#misplaced(table);
   }
 
   /** Verifies up to `count` records of a walk, and returns their keys. */
@@ -124,6 +147,7 @@ export class Gaps {
   }
 
   #misplaced(table: Table): Error {
+    this.#known[table] = undefined;
     return this.#corruptions.corruption(`a search in table ${table} has missed a record`);
   }
 }
@@ -155,6 +179,10 @@ export function walkOptions(
 /** Returns whether a walk has left its bounds at a key. */
 export function isBeyond({ from, to, reverse }: ScanBounds, key: Buffer): boolean {
   return reverse ? key.compare(from) < 0 : to !== undefined && key.compare(to) >= 0;
+}
+
+function isSame(a: Buffer | undefined, b: Buffer | undefined): boolean {
+  return a === undefined || b === undefined ? a === b : a.equals(b);
 }
 
 /** Returns whether a gap's lower record sorts before a key, and its upper record does not. */

@@ -72,9 +72,10 @@ t.test('a scan or a count opens few LMDB cursors', async (t) => {
     map.scan(Table.Keys, boundsOf(from, to, reverse), () => ++keys > 0);
     return { keys, cursors: opened().length };
   };
-  t.same(scan('1100', '1110'), { keys: 10, cursors: 1 }, 'from a key that exists');
-  t.same(scan('12', '13'), { keys: 100, cursors: 2 }, 'from a prefix');
-  t.same(scan('14', '15', true), { keys: 100, cursors: 2 }, 'in reverse');
+  t.same(scan('1100', '1110'), { keys: 10, cursors: 2 }, 'from a key that exists');
+  t.same(scan('12', '13'), { keys: 100, cursors: 3 }, 'from a prefix');
+  t.same(scan('13', '14'), { keys: 100, cursors: 2 }, 'from where the last scan ended');
+  t.same(scan('14', '15', true), { keys: 100, cursors: 3 }, 'in reverse');
   t.same(scan('1600a', '1600b'), { keys: 0, cursors: 2 }, 'within a gap');
   t.same(scan('1600c', '1600d'), { keys: 0, cursors: 0 }, 'within the same gap');
   t.same(map.countSome(Table.Keys, boundsOf('1', '2'), 16_000), { count: 1_000, rest: undefined });

@@ -73,6 +73,14 @@ function keysIn(file: Buffer): { at: number; sizeBytes: number }[] {
   return keys.filter(({ sizeBytes }) => sizeBytes > 0);
 }
 
+/** Returns the file positions of the separator keys in the branch page of the Keys table. */
+function separatorsIn(file: Buffer): number[] {
+  return keysIn(file)
+    .map(({ at }) => at)
+    .filter((at) => file[at - (at % PAGE_BYTES) + 18] === BRANCH)
+    .filter((at) => file.toString('latin1', at, at + 4) === 'key-');
+}
+
 /** Reads in every way that depends on a search. */
 function readAll(store: Store, first: number): unknown[] {
   const gets = Array.from({ length: KEY_COUNT }, (_, count) => rangeOf(keyOf(count)));
@@ -154,6 +162,34 @@ t.test('after the length of a key has become zero, a read is right or fails', as
     t.same([...new Set(other)], [ErrorCode.DataLoss], keyOf(count));
     await store.close();
   }
+});
+
+t.test('a range fails if a page number leads it to intact keys beyond its end', async (t) => {
+  const { directory, path } = await fill(t);
+  const file = readFileSync(path);
+  const [second, third, fourth] = separatorsIn(file) as [number, number, number];
+  file.writeUInt32LE(file.readUInt32LE(fourth - NODE_HEAD_BYTES), second - NODE_HEAD_BYTES);
+  writeFileSync(path, file);
+  const store = await openStore(createLmdbLocation(directory));
+  const end = `${file.toString('latin1', third, third + keyOf(0).length)}a`;
+  t.equal(store.range(rangeOf(keyOf(0), end)), ErrorCode.DataLoss);
+  await store.close();
+});
+
+t.test('a verified gap does not hide a misled search for another key within it', async (t) => {
+  const { directory, path } = await fill(t);
+  const file = readFileSync(path);
+  const [second] = separatorsIn(file) as [number];
+  // The second leaf now seems to begin after its first key that ends with a 9.
+  const stem = file.toString('latin1', second, second + keyOf(0).length - 1);
+  file.write(`${stem}:`, second);
+  writeFileSync(path, file);
+  const store = await openStore(createLmdbLocation(directory));
+  t.match(store.range(rangeOf(`${stem};`)), { count: 0 });
+  const count = KEY_COUNT - 1 - Number(`${stem.slice('key-'.length)}9`);
+  t.match(store.range(rangeOf(`${stem}9a`, '\0', { countOnly: true })), { count });
+  t.equal(store.range(rangeOf(`${stem}9a`, '\0')), ErrorCode.DataLoss);
+  await store.close();
 });
 
 t.test('a write that misses a corrupt key halts the store, and decides nothing', async (t) => {
