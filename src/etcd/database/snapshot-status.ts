@@ -12,8 +12,13 @@ export function computeSnapshotStatus(database: BoltReader) {
   for (const name of database.names) {
     hash = crc32c(Buffer.from(name, 'latin1'), hash);
     for (const leaf of database.leaves(name)) {
-      for (let slot = 0; slot < leaf.count; slot += 1) {
-        hash = crc32c(leaf.value(slot), crc32c(leaf.key(slot), hash));
+      // Adjacent pairs are hashed together, which is usually all of a leaf.
+      for (let slot = 0, start = leaf.keyStart(0); slot < leaf.count; slot += 1) {
+        const end = leaf.valueEnd(slot);
+        const next = slot + 1 < leaf.count ? leaf.keyStart(slot + 1) : -1;
+        if (next === end) continue;
+        hash = crc32c(leaf.bytes.subarray(start, end), hash);
+        start = next;
       }
       keyCount += leaf.count;
       if (name === Bucket.Key && leaf.count > 0) revision = mainOf(leaf.key(leaf.count - 1));
