@@ -22,14 +22,15 @@ export function bindBooleanFlags(
 ): string[] {
   const end = words.includes('--') ? words.indexOf('--') : words.length;
   return words.map((word, place) => {
+    if (place >= end || !isFollowedByBoolean(words, place)) return word;
     const isValue = place > 0 && takesValue(words[place - 1] ?? '');
-    const isGuess = place < end && !isValue && isFollowedByBoolean(words, place);
-    return isGuess && !takesValue(word) ? `${word}=true` : word;
+    return isValue || takesValue(word) ? word : `${word}=true`;
   });
 }
 
 /** Returns true if `word` is the long or short form of one of `flags` that takes a value. */
 export function flagTakesValue(word: string, flags: Flags): boolean {
+  if (!word.startsWith('-')) return false;
   return Object.entries(flags).some(
     ([name, { type, alias }]) =>
       type !== 'boolean' && (word === `--${name}` || word === `-${alias}`),

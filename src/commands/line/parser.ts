@@ -37,6 +37,11 @@ export type ParsedLine = {
 
 /** Parses a line. A list flag may be repeated; for any other flag, the last value wins. */
 export function parseLine(words: readonly string[], flags: Flags): ParsedLine {
+  return createParser(flags)(words);
+}
+
+/** Sets up yargs, which costs more than parsing a line does. */
+function createParser(flags: Flags): (words: readonly string[]) => ParsedLine {
   const hasLists = Object.values(flags).some(({ array }) => array);
   const spellings = spellingsOf(flags);
   let fault: string | undefined;
@@ -54,17 +59,20 @@ export function parseLine(words: readonly string[], flags: Flags): ParsedLine {
       fault ??= text;
     });
   for (const [name, { coerce: _, ...flag }] of Object.entries(flags)) parser.option(name, flag);
-  const argv = parser.parseSync(words);
-  const incompleteFlag = parser.parsed ? parser.parsed.error?.message : undefined;
-  // yargs skips its middleware after that error.
-  if (incompleteFlag !== undefined) keepLastValues(argv, spellings);
-  return {
-    argv,
-    incompleteFlag,
-    unknownFlags: Object.keys(argv).filter(
-      (key) => !spellings.has(key) && !NOT_FLAGS.includes(key),
-    ),
-    otherFault: incompleteFlag === undefined ? fault : undefined,
+  return (words) => {
+    fault = undefined;
+    const argv = parser.parseSync(words);
+    const incompleteFlag = parser.parsed ? parser.parsed.error?.message : undefined;
+    // yargs skips its middleware after that error.
+    if (incompleteFlag !== undefined) keepLastValues(argv, spellings);
+    return {
+      argv,
+      incompleteFlag,
+      unknownFlags: Object.keys(argv).filter(
+        (key) => !spellings.has(key) && !NOT_FLAGS.includes(key),
+      ),
+      otherFault: incompleteFlag === undefined ? fault : undefined,
+    };
   };
 }
 
@@ -95,13 +103,26 @@ export function readValues(line: ParsedLine, flags: Flags): ArgumentsCamelCase {
  * @param isEtcdctl whether boolean flags are parsed as etcdctl parses them
  * @throws Error
  */
-export function parseInnerCommand<F extends Flags>(
+export type InnerParser<F extends Flags> = (
   words: readonly string[],
-  flags: F,
   isEtcdctl: boolean,
-): ArgumentsCamelCase<InferredOptionTypes<F>> {
-  const line = isEtcdctl ? bindBooleanFlags(words, (word) => flagTakesValue(word, flags)) : words;
-  const { argv, incompleteFlag, unknownFlags, otherFault } = parseLine(line, flags);
+) => ArgumentsCamelCase<InferredOptionTypes<F>>;
+
+/** Creates the parser for all lines of one inner command, whose flags must have no defaults. */
+export function createInnerParser<F extends Flags>(flags: F): InnerParser<F> {
+  let parse: ReturnType<typeof createParser> | undefined;
+  return (words, isEtcdctl) => {
+    // A script can have many lines, and most have no flags for yargs to parse.
+    if (!words.some((word) => word.startsWith('-')))
+      return { $0: '', _: [...words] } as ReturnType<InnerParser<F>>;
+    parse ??= createParser(flags);
+    const line = isEtcdctl ? bindBooleanFlags(words, (word) => flagTakesValue(word, flags)) : words;
+    return readInnerValues(parse(line), flags) as ReturnType<InnerParser<F>>;
+  };
+}
+
+function readInnerValues(line: ParsedLine, flags: Flags): ArgumentsCamelCase {
+  const { argv, incompleteFlag, unknownFlags, otherFault } = line;
   if (incompleteFlag !== undefined) throw new Error(MISSING_VALUE.replace('%s', incompleteFlag));
   const values = convertValues(argv, flags);
   if (unknownFlags.length > 0) {
@@ -109,7 +130,7 @@ export function parseInnerCommand<F extends Flags>(
     throw new Error(`Unknown ${what}: ${unknownFlags.join(', ')}`);
   }
   if (otherFault !== undefined) throw new Error(otherFault);
-  return values as ArgumentsCamelCase<InferredOptionTypes<F>>;
+  return values;
 }
 
 /** Returns the flags by each key under which yargs stores them: name, alias and camel case. */

@@ -9,12 +9,16 @@ import { messageOf } from '../../../base/errors.ts';
 import { commandArguments } from '../../line/arguments.ts';
 import { CommandError, ExitCode, rejectArguments } from '../../line/errors.ts';
 import { tokenizeEtcdctlLine } from '../../line/etcdctl-tokenizer.ts';
-import { parseInnerCommand } from '../../line/parser.ts';
+import { createInnerParser, type InnerParser } from '../../line/parser.ts';
 import type { Flags } from '../../line/settings.ts';
 import { DEL_FLAGS, readDeletion } from '../operations/deletion.ts';
 import { PUT_FLAGS, readPut, VALUE_NEEDED } from '../operations/put.ts';
 import { GET_FLAGS, readRange } from '../operations/range.ts';
 import type { ScriptError } from './compare.ts';
+
+const parseGet = createInnerParser(GET_FLAGS);
+const parsePut = createInnerParser(PUT_FLAGS);
+const parseDel = createInnerParser(DEL_FLAGS);
 
 /**
  * Parses one operation line.
@@ -57,17 +61,17 @@ function operationOf(
 ): Operation | undefined {
   switch (command) {
     case 'get': {
-      const argv = readFlags(words, GET_FLAGS, isEtcdctl);
+      const argv = readFlags(words, parseGet, isEtcdctl);
       const { key, options } = readRange(commandArguments(argv), argv);
       return { get: key, ...options };
     }
     case 'put': {
-      const argv = readFlags(words, PUT_FLAGS, isEtcdctl);
+      const argv = readFlags(words, parsePut, isEtcdctl);
       const { key, value, options } = readPut(commandArguments(argv), argv);
       return { put: key, value: value ?? rejectArguments(VALUE_NEEDED), ...options };
     }
     case 'del': {
-      const argv = readFlags(words, DEL_FLAGS, isEtcdctl);
+      const argv = readFlags(words, parseDel, isEtcdctl);
       const { key, options, warning } = readDeletion(commandArguments(argv), argv, isEtcdctl);
       if (warning !== undefined) onUnconfirmed(warning);
       return { delete: key, ...options };
@@ -84,9 +88,13 @@ class FlagError extends CommandError {
   }
 }
 
-function readFlags<T extends Flags>(words: readonly string[], flags: T, isEtcdctl: boolean) {
+function readFlags<T extends Flags>(
+  words: readonly string[],
+  parse: InnerParser<T>,
+  isEtcdctl: boolean,
+) {
   try {
-    return parseInnerCommand(words, flags, isEtcdctl);
+    return parse(words, isEtcdctl);
   } catch (error) {
     throw new FlagError(messageOf(error));
   }

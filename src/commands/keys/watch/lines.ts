@@ -12,7 +12,7 @@ import type { CommandContext, Invocation } from '../../line/context.ts';
 import { CommandError, ExitCode } from '../../line/errors.ts';
 import { tokenizeEtcdctlLine } from '../../line/etcdctl-tokenizer.ts';
 import type { LeaderLoss } from '../../line/leader-check.ts';
-import { parseInnerCommand } from '../../line/parser.ts';
+import { createInnerParser } from '../../line/parser.ts';
 import { readWatch, WATCH_LINE_FLAGS, type WatchSpec } from './arguments.ts';
 import { printWatch } from './print.ts';
 
@@ -21,6 +21,8 @@ type LineRequest =
   | { readonly kind: 'watch'; readonly wanted: WatchSpec }
   | { readonly kind: 'progress' }
   | { readonly kind: 'invalid'; readonly reason: string };
+
+const parseWatch = createInnerParser(WATCH_LINE_FLAGS);
 
 /** Reads and runs lines until the input ends, a watch's command fails or `signal` aborts. */
 export async function watchLines(
@@ -69,7 +71,7 @@ function readLine(line: string, { terminal, isEtcdctl = false }: CommandContext)
   if (first === 'progress' && tokens.words.length === 1) return { kind: 'progress' };
   if (first !== 'watch') return { kind: 'invalid', reason: 'only support watch' };
   try {
-    const argv = parseInnerCommand(tokens.words, WATCH_LINE_FLAGS, isEtcdctl);
+    const argv = parseWatch(tokens.words, isEtcdctl);
     return { kind: 'watch', wanted: readWatch(argv, terminal.environment) };
   } catch (error) {
     return { kind: 'invalid', reason: messageOf(error) };
