@@ -16,17 +16,36 @@ export type Json =
 
 /** Serializes a value as one line of JSON, without a line feed. */
 export function printJson(value: Json): string {
-  if (value === null) return 'null';
-  if (typeof value === 'string') return quote(value);
-  if (typeof value !== 'object') return String(value);
-  if (Buffer.isBuffer(value)) return `"${value.toString('base64')}"`;
-  if (isList(value)) return `[${value.map(printJson).join(',')}]`;
+  let text = '';
+  writeJson(value, (piece) => {
+    text += piece;
+  });
+  return text;
+}
 
-  const members: string[] = [];
-  for (const [name, member] of Object.entries(value)) {
-    if (member !== undefined) members.push(`${quote(name)}:${printJson(member)}`);
+/** Like `printJson`, but passes the text to `write` in pieces, so it need not be held whole. */
+export function writeJson(value: Json, write: (piece: string) => void): void {
+  if (typeof value === 'string') write(quote(value));
+  else if (value === null || typeof value !== 'object') write(String(value));
+  else if (Buffer.isBuffer(value)) write(`"${value.toString('base64')}"`);
+  else if (isList(value)) {
+    write('[');
+    for (let slot = 0; slot < value.length; slot += 1) {
+      if (slot > 0) write(',');
+      writeJson(value[slot]!, write);
+    }
+    write(']');
+  } else {
+    let before = '{';
+    for (const name of Object.keys(value)) {
+      const member = value[name];
+      if (member === undefined) continue;
+      write(`${before}${quote(name)}:`);
+      writeJson(member, write);
+      before = ',';
+    }
+    write(before === ',' ? '}' : '{}');
   }
-  return `{${members.join(',')}}`;
 }
 
 /** Returns the value, or undefined where Go's omitempty would omit it: 0, false, null or empty. */

@@ -26,7 +26,7 @@ import type { ReplyHeader } from '../../../include/rpc.ts';
 import { listAlarms } from '../../base/alarms.ts';
 import { LOAD_LISTS } from '../../base/client-tables.ts';
 import { formatGoDuration } from '../../base/go-duration.ts';
-import { type Json, omitEmpty, printJson } from '../../base/go-json.ts';
+import { type Json, omitEmpty, writeJson } from '../../base/go-json.ts';
 import { shownUrls } from '../../base/member-urls.ts';
 import { placementOf } from '../../base/placement.ts';
 import { quotaStateOf } from '../../base/quotas.ts';
@@ -42,6 +42,9 @@ import {
 } from './printer.ts';
 
 type Members = { readonly [name: string]: Json | undefined };
+
+/** Characters that are output together. One string for a large response is copied several times. */
+const OUTPUT_LENGTH = 64 * 1024;
 
 /** The fields of a report that belong to each part. */
 const REPORT_FIELDS: Readonly<Record<ClientPart, readonly (keyof ClientsReport<Buffer>)[]>> = {
@@ -169,7 +172,17 @@ const JSON_FORMS: Forms<Json | undefined> = {
 
 /** Creates the printer for the JSON format. */
 export function createJsonPrinter(output: Output): Printer {
-  return printerOf(JSON_FORMS, (json) => json !== undefined && output(`${printJson(json)}\n`));
+  return printerOf(JSON_FORMS, (json) => {
+    if (json === undefined) return;
+    let text = '';
+    writeJson(json, (piece) => {
+      text += piece;
+      if (text.length < OUTPUT_LENGTH) return;
+      output(text);
+      text = '';
+    });
+    output(`${text}\n`);
+  });
 }
 
 /** Omits the members that have a zero value. */
