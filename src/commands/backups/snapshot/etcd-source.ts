@@ -1,7 +1,6 @@
 /** Reads an etcd snapshot: the bbolt database followed by its SHA-256. */
 
 import { createHash } from 'node:crypto';
-import { createReadStream } from 'node:fs';
 import type { ByteSource, EtcdHash } from '../../../../include/etcd-files.ts';
 import { BoltReader } from '../../../etcd/bbolt/reader.ts';
 import { WRITTEN_TRANSACTION } from '../../../etcd/bbolt/writer.ts';
@@ -9,12 +8,9 @@ import { corruptFileError } from '../../../etcd/corruption.ts';
 import { hashKv } from '../../../etcd/database/hash-kv.ts';
 import { computeSnapshotStatus } from '../../../etcd/database/snapshot-status.ts';
 import { withFile } from '../../../etcd/file-source.ts';
-import { importEtcdFile } from '../../../etcd/store/import.ts';
 import type { SnapshotStatus } from '../../printers/printer.ts';
+import { readPart } from './read-file.ts';
 import type { OnRead, SnapshotSource } from './snapshot-source.ts';
-
-/** Bytes read at once. */
-const READ_BYTES = 1024 * 1024;
 
 /** The database is a multiple of this size, so a remainder reveals an appended checksum. */
 const SECTOR_BYTES = 512;
@@ -34,9 +30,7 @@ export async function openEtcdSnapshot(
   }
   const hash = createHash('sha256');
   let doneBytes = 0;
-  const options = { end: sizeBytes - 1, highWaterMark: READ_BYTES };
-  const pieces: AsyncIterable<Buffer> = createReadStream(path, options);
-  for await (const piece of pieces) {
+  for await (const piece of readPart(path, 0, sizeBytes)) {
     hash.update(piece);
     doneBytes += piece.length;
     onRead(doneBytes, sizeBytes);
@@ -44,6 +38,7 @@ export async function openEtcdSnapshot(
   const sha256 = hash.digest();
   if (!skipsHash && expected?.equals(sha256) === false)
     throw corruptFileError('its checksum is wrong');
+  const { importEtcdFile } = await import('../../../etcd/store/import.ts');
   return {
     sha256,
     isFromEtcd: await isWrittenByEtcd(path),

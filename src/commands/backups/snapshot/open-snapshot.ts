@@ -1,28 +1,14 @@
-/** Opens and verifies a snapshot file in kvorum's or etcd's format. */
+/** Opens and verifies a snapshot file in kvorum's or etcd's format, loading only that code. */
 
-import { createHash } from 'node:crypto';
-import { createReadStream } from 'node:fs';
-import { type FileHandle, open } from 'node:fs/promises';
+import { open } from 'node:fs/promises';
 import type { EtcdHash } from '../../../../include/etcd-files.ts';
-import type { SnapshotInfo } from '../../../../include/kvstore.ts';
 import { KvorumError } from '../../../../include/rpc.ts';
 import { withWholeStart } from '../../../base/peek.ts';
-import {
-  decodeSnapshotHeader,
-  decodeSnapshotTrailer,
-  invalidSnapshot,
-  SNAPSHOT_HEADER_BYTES,
-  SNAPSHOT_TRAILER_BYTES,
-} from '../../../client/operations/snapshot-file.ts';
 import type { SnapshotState } from '../../../diagnose/read-archives.ts';
-import { type FillStore, fillFromSnapshot } from '../../../kvstore/snapshots/restore.ts';
-import { SnapshotSummary } from '../../../kvstore/snapshots/summary.ts';
 import { CommandError, ExitCode } from '../../line/errors.ts';
 import type { SnapshotStatus } from '../../printers/printer.ts';
+import { readAt } from './read-file.ts';
 import type { OnRead, SnapshotSource } from './snapshot-source.ts';
-
-/** Bytes read at once. */
-const READ_BYTES = 1024 * 1024;
 
 /** Offset and value of the magic number of bbolt, etcd's database. */
 const BBOLT_MAGIC_OFFSET = 16;
@@ -51,13 +37,8 @@ export function openSnapshot(
         fill: (onProgress) => (map, to) => withPathInErrors(path, () => fill(onProgress)(map, to)),
       };
     }
-    const { streamEnd, sizeBytes, sha256, facts } = await checkSnapshot(path, onRead);
-    const fill = (onProgress: OnRead): FillStore => {
-      const chunks = readPart(path, SNAPSHOT_HEADER_BYTES, streamEnd);
-      const countedChunks = counted(chunks, (doneBytes) => onProgress(doneBytes, sizeBytes));
-      return fillFromSnapshot(countedChunks, facts.hash);
-    };
-    return { sha256, isFromEtcd: false, fill };
+    const { openKvorumSnapshot } = await import('./kvorum-source.ts');
+    return openKvorumSnapshot(path, onRead);
   });
 }
 
@@ -68,7 +49,8 @@ export function readSnapshotStatus(path: string): Promise<SnapshotStatus> {
       const { readEtcdFileStatus } = await import('./etcd-source.ts');
       return readEtcdFileStatus(path);
     }
-    const { sizeBytes, facts } = await checkSnapshot(path, () => {});
+    const { checkSnapshot } = await import('./kvorum-source.ts');
+    const { sizeBytes, facts } = await checkSnapshot(path);
     const { hash, revision, keyCount } = facts;
     return { hash, revision, keyCount, sizeBytes };
   });
@@ -82,7 +64,8 @@ export function readSnapshotState(path: string): Promise<SnapshotState> {
       const { revision } = await readSnapshotStatus(path);
       return { revision, isFromEtcd: await isWrittenByEtcd(path) };
     }
-    const { clusterId, facts } = await checkSnapshot(path, () => {});
+    const { checkSnapshot } = await import('./kvorum-source.ts');
+    const { clusterId, facts } = await checkSnapshot(path);
     return { clusterId, ...facts };
   });
 }
@@ -119,6 +102,9 @@ export async function* checkedSnapshot(
   name: string,
   input: AsyncIterable<Buffer>,
 ): AsyncGenerator<Buffer> {
+  const { decodeSnapshotHeader, SNAPSHOT_HEADER_BYTES } = await import(
+    '../../../client/operations/snapshot-file.ts'
+  );
   let isChecked = false;
   for await (const chunk of withWholeStart(input, SNAPSHOT_HEADER_BYTES)) {
     const has = (offset: number, magic: Buffer): boolean =>
@@ -149,63 +135,5 @@ async function hasMagic(path: string, offset: number, magic: Buffer): Promise<bo
     return magic.equals(await readAt(file, offset, magic.length));
   } finally {
     await file.close();
-  }
-}
-
-async function checkSnapshot(path: string, onRead: OnRead) {
-  const { clusterId, sizeBytes, streamBytes, sha256 } = await readEnds(path);
-  const summary = new SnapshotSummary();
-  const hash = createHash('sha256');
-  const streamEnd = SNAPSHOT_HEADER_BYTES + streamBytes;
-  let offset = 0;
-  for await (const piece of readPart(path, 0, sizeBytes - sha256.length)) {
-    hash.update(piece);
-    const from = Math.max(0, SNAPSHOT_HEADER_BYTES - offset);
-    summary.write(piece.subarray(from, Math.max(from, streamEnd - offset)));
-    offset += piece.length;
-    onRead(offset, sizeBytes);
-  }
-  if (!hash.digest().equals(sha256)) throw invalidSnapshot('its checksum is wrong: it is corrupt');
-  const facts: SnapshotInfo = summary.finish();
-  return { clusterId, sizeBytes, sha256, streamEnd, facts };
-}
-
-/** Reads and validates the snapshot's header and trailer. */
-async function readEnds(path: string) {
-  const file = await open(path, 'r');
-  try {
-    const { size: sizeBytes } = await file.stat();
-    const clusterId = decodeSnapshotHeader(await readAt(file, 0, SNAPSHOT_HEADER_BYTES));
-    const tail = await readAt(file, sizeBytes - SNAPSHOT_TRAILER_BYTES, SNAPSHOT_TRAILER_BYTES);
-    return { clusterId, sizeBytes, ...decodeSnapshotTrailer(tail, sizeBytes) };
-  } finally {
-    await file.close();
-  }
-}
-
-async function readAt(file: FileHandle, offset: number, sizeBytes: number): Promise<Buffer> {
-  const { buffer, bytesRead } = await file.read(
-    Buffer.alloc(sizeBytes),
-    0,
-    sizeBytes,
-    Math.max(0, offset),
-  );
-  return buffer.subarray(0, bytesRead);
-}
-
-/** Streams the file's bytes from `start` up to but excluding `end`. */
-function readPart(path: string, start: number, end: number): AsyncIterable<Buffer> {
-  return createReadStream(path, { start, end: end - 1, highWaterMark: READ_BYTES });
-}
-
-async function* counted(
-  chunks: AsyncIterable<Buffer>,
-  onProgress: (doneBytes: number) => void,
-): AsyncIterable<Buffer> {
-  let doneBytes = 0;
-  for await (const chunk of chunks) {
-    yield chunk;
-    doneBytes += chunk.length;
-    onProgress(doneBytes);
   }
 }
