@@ -27,8 +27,8 @@ import {
 import { bindBooleanFlags, isFollowedByBoolean } from './line/flag-words.ts';
 import { endOnUnhandledSignals } from './line/interrupts.ts';
 import type { TypedLine } from './line/job-flags.ts';
-import { enableJobGuard } from './line/job-guard.ts';
 import { checkClientVariables } from './line/misspelt-variables.ts';
+import { markOwnProcess } from './line/own-process.ts';
 import {
   checkProcessVariables,
   checkText,
@@ -54,7 +54,7 @@ export async function runProcess(): Promise<void> {
   if (process.argv[2] === END_JOBS_COMMAND) {
     return (await import('./line/job.ts')).endJobs(process.argv.slice(3));
   }
-  enableJobGuard();
+  markOwnProcess();
   process.stdout.on('error', (error: Error) => {
     if (codeOf(error) === 'EPIPE') process.exit(EXIT_BROKEN_PIPE);
     process.stderr.write(

@@ -12,6 +12,7 @@ import { spawn } from 'node:child_process';
 import type { Socket } from 'node:net';
 import { isSea } from 'node:sea';
 import { END_JOBS_COMMAND } from './command.ts';
+import { isOwnProcess } from './own-process.ts';
 
 /** The program is passed in variables, so that `pkill -f kvorum` does not match the shell. */
 const GUARD_SCRIPT = `
@@ -19,14 +20,8 @@ const GUARD_SCRIPT = `
   [ -z "$jobs" ] || exec "$RUNTIME" \${SCRIPT:+"$SCRIPT"} ${END_JOBS_COMMAND} $jobs
 `;
 
-let isEnabled = false;
 let pipe: Socket | undefined;
 const records = new Map<object, string>();
-
-/** Call this only if the process runs kvorum's entry point, which the guard runs again. */
-export function enableJobGuard(): void {
-  isEnabled = true;
-}
 
 /**
  * Sets what the guard knows of a job.
@@ -34,7 +29,8 @@ export function enableJobGuard(): void {
  * @param record an argument of END_JOBS_COMMAND, without spaces; undefined once the job is over
  */
 export function guardJob(job: object, record: string | undefined): void {
-  if (!isEnabled) return;
+  // The guard runs the entry point again, which must not be another program's.
+  if (!isOwnProcess()) return;
   if (record === undefined) records.delete(job);
   else records.set(job, record);
   if (pipe?.writable !== true) pipe = startGuard();

@@ -10,7 +10,7 @@ import { MemberGoal, NO_NODE, type NodeId } from '../../../include/node.ts';
 import type { AlarmsReply, ReplyHeader } from '../../../include/rpc.ts';
 import { omitPlacement } from '../../base/placement.ts';
 import { memberIdOf } from '../../gateway/calls/member-id.ts';
-import { downgradeInfo } from '../../gateway/v3/downgrade.ts';
+import { downgradeInfo } from '../../gateway/v3/downgrade-info.ts';
 import { type Columns, drawRows, ENDPOINT_HASH, ETCDCTL_STATUS, listRows } from './columns.ts';
 import { createV2MemberPrinter, printMemberChange } from './etcdctl-members.ts';
 import {
@@ -53,7 +53,8 @@ export function createEtcdctlPrinter(
   const endpoints = hasColumns ? printerOf(columns, (text) => printText(output, text)) : printer;
   const release = etcdRelease(ETCD_VERSION)!;
   return {
-    ...withEtcdHeaders(printer),
+    // The simple format prints no header, and a member ID costs the loading of node:crypto.
+    ...(format === 'simple' ? printer : withEtcdHeaders(printer)),
     ...createMemberPrinter(printer, output, style),
     moveLeader: (reply, target) => printer.moveLeader(withEtcdId(reply), etcdId(reply, target)),
     alarms: (reply) => printer.alarms({ ...withEtcdAlarms(reply), stalled: [] }),

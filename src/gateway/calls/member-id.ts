@@ -1,7 +1,7 @@
 /** Maps node IDs to etcd member IDs, which are 64-bit, nonzero and stable for a node's life. */
 
-import { createHash } from 'node:crypto';
 import { NO_NODE, type NodeId } from '../../../include/node.ts';
+import { nodeCrypto } from '../../tls/node-tls.ts';
 
 const cache: Map<string, bigint> = new Map();
 
@@ -11,7 +11,7 @@ export function memberIdOf(clusterId: bigint, nodeId: NodeId): bigint {
   const name = `${clusterId} ${nodeId}`;
   const known = cache.get(name);
   if (known !== undefined) return known;
-  const id = createHash('sha1').update(name).digest().readBigUInt64BE(0) || 1n;
+  const id = nodeCrypto().createHash('sha1').update(name).digest().readBigUInt64BE(0) || 1n;
   cache.set(name, id);
   return id;
 }

@@ -5,7 +5,6 @@
 
 import { type EtcdRelease, GrpcCode } from '../../../include/gateway.ts';
 import { DowngradeAction } from '../../../include/kvstore.ts';
-import type { NodeStatus } from '../../../include/node.ts';
 import {
   ErrorCode,
   FrameType,
@@ -13,13 +12,10 @@ import {
   PROTOCOL_VERSION,
   WIRE_VERSION_MIN,
 } from '../../../include/rpc.ts';
-import type {
-  DowngradeInfo,
-  DowngradeRequest,
-  DowngradeResponse,
-} from '../../etcd/schema/maintenance.ts';
+import type { DowngradeRequest, DowngradeResponse } from '../../etcd/schema/maintenance.ts';
 import { type Call, RpcError } from '../calls/call.ts';
 import type { NodeClient } from '../calls/node-client.ts';
+import { downgradeInfo } from './downgrade-info.ts';
 
 /** Handles a Downgrade request. The response has the cluster version from before the request. */
 export async function handleDowngrade(
@@ -40,15 +36,6 @@ export async function handleDowngrade(
   // etcd 3.5 includes the patch level.
   const version = release.isBefore36 ? `${minor}.0` : minor;
   return { header: node.header(reply), version };
-}
-
-/** Returns the downgrade state for Status: whether the cluster can run the previous release. */
-export function downgradeInfo(
-  { clusterVersion, protocolVersion }: NodeStatus,
-  { previousMinor }: EtcdRelease,
-): DowngradeInfo {
-  const enabled = clusterVersion < protocolVersion;
-  return { enabled, targetVersion: enabled ? `${previousMinor}.0` : '' };
 }
 
 /** etcd rejects a cancellation when there is no downgrade, whereas a node accepts it. */

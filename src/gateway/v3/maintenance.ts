@@ -14,7 +14,8 @@ import type { Caller } from '../calls/principal.ts';
 import { errorsOf, handleAlarm } from './alarms.ts';
 import { checkRoot } from './check-root.ts';
 import { isMeantToVote, nodeIdOf } from './cluster.ts';
-import { downgradeInfo, handleDowngrade } from './downgrade.ts';
+import { handleDowngrade } from './downgrade.ts';
+import { downgradeInfo } from './downgrade-info.ts';
 import { streamSnapshot } from './snapshot.ts';
 
 /**

@@ -68,7 +68,16 @@ t.test('get loads the client and the parser, but no server code or other command
     [],
   );
   t.strictSame(
-    loads.filter((name) => /^node:(crypto|zlib|readline|http)$/.test(name)),
+    loads.filter((name) => /^node:(child_process|crypto|zlib|readline|http)$/.test(name)),
+    [],
+  );
+});
+
+t.test("etcdctl get loads neither etcd's schema nor node:crypto", async (t) => {
+  const { loads } = await start(['etcdctl', 'get', 'a', `--endpoints=${node.endpoint}`]);
+  t.ok(loads.includes('src/commands/printers/etcdctl-printer.ts'));
+  t.strictSame(
+    loads.filter((name) => /^(src\/etcd\/|node:crypto)/.test(name)),
     [],
   );
 });
