@@ -33,10 +33,11 @@ export function misspeltVariables(
   const [prefix] = splitVariable(known[0] ?? '');
   const settings = known.map((name) => splitVariable(name)[1]);
   const found = new Map<string, string>();
-  for (const [name, value] of Object.entries(environment)) {
-    if (!value || known.includes(name) || /\d_|\d$|_.$/.test(name)) continue;
+  for (const name of Object.keys(environment)) {
     const [first, rest] = splitVariable(name);
+    if (Math.abs(first.length - prefix.length) > 1 || known.includes(name)) continue;
     if (editDistance(first.toUpperCase(), prefix) > 1) continue;
+    if (!environment[name] || /\d_|\d$|_.$/.test(name)) continue;
     const near = closestMatch(rest, settings);
     if (near !== undefined) found.set(name, `${prefix}_${near}`);
   }
@@ -44,8 +45,8 @@ export function misspeltVariables(
 }
 
 function splitVariable(name: string): readonly [first: string, rest: string] {
-  const [first = '', ...rest] = name.split('_');
-  return [first, rest.join('_')];
+  const end = name.indexOf('_');
+  return end < 0 ? [name, ''] : [name.slice(0, end), name.slice(end + 1)];
 }
 
 /** Returns the Damerau-Levenshtein distance: insertions, deletions, changes and adjacent swaps. */
