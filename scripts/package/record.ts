@@ -23,6 +23,10 @@ const COMMANDS = [
   ['put', 'a', '1'],
   ['get', 'a'],
   ['get', 'a', '-w', 'json'],
+  ['etcdctl', 'get', 'a', '--prefix'],
+  ['etcdctl', 'get', 'a', '-w', 'json'],
+  ['etcdctl', 'endpoint', 'health'],
+  ['etcdctl', 'txn'],
   ['del', 'a'],
   ['lease', 'grant', '10'],
   ['member', 'list'],
@@ -31,6 +35,9 @@ const COMMANDS = [
   ['version'],
   ['help'],
 ];
+
+/** The input of each command. Only `txn` reads it. */
+const SCRIPT = 'version("a") = "1"\n\nput b 2\n\n\n';
 
 /** Timeouts that a client meets even in an emulator. */
 const TIMEOUTS = ['--dial-timeout=60s', '--command-timeout=120s'];
@@ -55,8 +62,11 @@ export async function record(node: string, directory: string, converter: string)
   const main = join(directory, MAIN);
   writeFileSync(main, `${readFileSync(join(directory, 'loader.js'), 'utf8')}start('main');`);
   const [file, ...prefix] = commandFor(node);
-  const startNode = (args: readonly string[]): ChildProcess =>
-    spawn(file, [...prefix, ...args], { cwd: directory, stdio: ['ignore', 'pipe', 'pipe'] });
+  const startNode = (args: readonly string[]): ChildProcess => {
+    const child = spawn(file, [...prefix, ...args], { cwd: directory });
+    child.stdin.on('error', () => {}).end(SCRIPT);
+    return child;
+  };
   const start = (args: readonly string[]): ChildProcess => startNode([MAIN, ...args]);
   try {
     const [peerPort, clientPort] = await freePorts(2);
@@ -65,7 +75,7 @@ export async function record(node: string, directory: string, converter: string)
       --listen-client-urls=${client} --advertise-client-urls=${client}
       --initial-cluster=default=${peer} --data-dir=${join(home, 'etcd')}`;
     await withServer(start(['etcd', ...urls.split(/\s+/)]), async () => {
-      for (const args of COMMANDS) {
+      for (const args of [...COMMANDS, ...snapshotCommands(home)]) {
         await waitForSuccess(start([...args, ...TIMEOUTS, `--endpoints=127.0.0.1:${clientPort}`]));
       }
       for (const [path, body] of REQUESTS) await request(`${client}${path}`, body);
@@ -79,6 +89,18 @@ export async function record(node: string, directory: string, converter: string)
     rmSync(main);
     rmSync(home, { recursive: true, force: true });
   }
+}
+
+/** Returns the commands that save, inspect and restore a snapshot in each format. */
+function snapshotCommands(directory: string): string[][] {
+  return ['kvorum', 'etcd'].flatMap((format) => {
+    const file = join(directory, `${format}.db`);
+    return [
+      ['snapshot', 'save', file, `--format=${format}`],
+      ['snapshot', 'status', file],
+      ['snapshot', 'restore', file, '--name=default', `--data-dir=${file}.restored`],
+    ];
+  });
 }
 
 /** Waits for a server to start, calls `use`, then shuts the server down gracefully. */
