@@ -38,7 +38,7 @@ import { countLong, LongKeyCursor } from './piece-walk.ts';
 import { SlabPool } from './slab-pool.ts';
 import { NO_ENTRY } from './sorted-entries.ts';
 
-/** Looking up one overlay entry in the base costs as much as counting this many keys in the base. */
+/** Looking up one overlay entry in the base costs as much as counting this many keys there. */
 const COUNTS_PER_ENTRY = 32;
 
 /** Creates a map on top of `base`, and takes ownership of it. */

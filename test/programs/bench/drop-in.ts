@@ -9,7 +9,7 @@ import type { Options } from './options.ts';
 import type { Command } from './system.ts';
 import type { SystemName } from './wires.ts';
 
-/** Each is a program and its first arguments. For etcd, the native tools are etcdctl and etcdutl. */
+/** Each is a program and its first arguments. etcd's native tools are etcdctl and etcdutl. */
 export type Tools = Record<'etcdctl' | 'etcdutl' | 'native' | 'nativeOffline', readonly string[]>;
 
 /** Returns the command that starts a member with etcd's flags. */

@@ -102,8 +102,8 @@ export function etcdFlags(
 }
 
 /**
- * Returns the tool next to an etcd executable, or else the one on PATH. etcd 3.4 has no etcdutl, and
- * its etcdctl does that work.
+ * Returns the tool next to an etcd executable, or else the one on PATH. etcd 3.4 has no etcdutl,
+ * and its etcdctl does that work.
  */
 export function toolOf(file: string, tool: 'etcdctl' | 'etcdutl'): string {
   const beside = join(dirname(file), tool);

@@ -1,4 +1,4 @@
-/** Builds the Go programs and runs go-client. They need Debian's golang-go and golang-etcd-server-dev. */
+/** Builds the Go programs and runs go-client. They need golang-go and golang-etcd-server-dev. */
 
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
@@ -50,7 +50,7 @@ export const QUIET: readonly GoLoad[] = ['put', 'get', 'keep-alive'].map((op) =>
   return { op, clientCount: 1, prefix: KUBERNETES_LEASES_PREFIX, keyCount: 1, pauseMs: 20 };
 });
 
-/** Builds the Go program in a folder. Returns its path, or undefined if Go or a library is missing. */
+/** Builds a folder's Go program. Returns its path, or undefined if Go or a library is missing. */
 export async function buildProgram(bench: Bench, folder: string): Promise<string | undefined> {
   const program = join(bench.directory, folder);
   try {

@@ -20,7 +20,7 @@ export type OperationRow = {
   readonly windows: Results<readonly Window[]>;
 };
 
-/** The summary counts the rows in which kvorum takes more than this multiple of the other's time. */
+/** The summary counts the rows where kvorum takes more than this multiple of the other's time. */
 const FAR_BEHIND = 1.5;
 
 /** Returns the table of all rows, the notes, and a summary for each system beside kvorum. */

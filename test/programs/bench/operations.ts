@@ -1,8 +1,8 @@
 /**
  * Times the operations of go-operations/table.go, each at a small size and at ten times that.
  *
- * The client is etcd's Go client, which needs little CPU time and works with every system. It checks
- * each result, outside the measured time if the result is large. The systems' windows are
+ * The client is etcd's Go client, which needs little CPU time and works with every system. It
+ * checks each result, outside the measured time if the result is large. The systems' windows are
  * interleaved. They are shorter than a flush interval, so only the measured system's members run:
  * the others are paused, and do their deferred work in their own next window.
  */

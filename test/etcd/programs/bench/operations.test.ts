@@ -10,7 +10,7 @@ skipFileWithout('go');
 
 const MAIN = join(ROOT, 'test/programs/bench/main.ts');
 
-/** Runs the part at a tiny size. kvorum starts through a shell script that begins with `prelude`. */
+/** Runs the part at a tiny size. kvorum starts through a script that begins with `prelude`. */
 function bench(t, prelude, ...args) {
   const script = `#!/bin/sh\n${prelude}\nexec ${SHELL_COMMAND} "$@"\n`;
   const binary = join(t.testdir({ kvorum: script }), 'kvorum');

@@ -1,4 +1,4 @@
-/** The checks around a miss and a bound are few, and never take an intact store for a corrupt one. */
+/** The checks around a miss and a bound are few, and never report an intact store as corrupt. */
 
 import { join } from 'node:path';
 import t from 'tap';
