@@ -17,12 +17,13 @@ import { hasCode } from '../../base/errors.ts';
 import { createRandom, generateSeed, type Random } from '../../base/random.ts';
 import { retry } from '../../base/retry.ts';
 import { reversibly } from '../operations/clean-up.ts';
-import { backOff } from '../operations/retry.ts';
+import { backOff, persist } from '../operations/retry.ts';
 import { checkOptions } from '../requests/argument-checks.ts';
 import { WAIT_FIELDS } from '../requests/option-fields.ts';
 import { type ReadRange, shallowPages } from './own-keys.ts';
 import { childKey, copyBytes } from './recipe-key.ts';
-import { awaitEvent, freshReads } from './watch-events.ts';
+import { takeInTurn } from './waiting-takers.ts';
+import { awaitEvent } from './watch-events.ts';
 
 /**
  * Hex digits of the priority (up to PRIORITY_MAX), the revision (up to 2^53) and the random part.
@@ -62,15 +63,23 @@ export function createQueue(
       const { signal } = options;
       // A timeout would lose an item that the transaction has removed.
       const call = { signal, timeoutMs: Number.POSITIVE_INFINITY };
-      for await (const front of freshReads(client, signal, () =>
-        readFront(client, prefix, { signal }),
-      )) {
-        const item = await takeFirst(client, prefix, front.kvs, call);
-        if (item !== undefined) return item;
-        const puts = { prefix: true, startRevision: front.revision + 1, noDelete: true };
-        if (front.kvs.length === 0) await awaitEvent(client, prefix, puts, signal);
-      }
-      throw signal?.reason;
+      // Only the first read fails in an outage.
+      const { kvs } = await readFront(client, prefix, { signal });
+      const first = await takeFirst(client, prefix, kvs, call);
+      return (
+        first ??
+        takeInTurn(client, `items ${prefix.toString('latin1')}`, signal, async () => {
+          for (;;) {
+            const front = await persist(client, signal, () =>
+              readFront(client, prefix, { signal }),
+            );
+            const item = await takeFirst(client, prefix, front.kvs, call);
+            if (item !== undefined) return item;
+            const puts = { prefix: true, startRevision: front.revision + 1, noDelete: true };
+            if (front.kvs.length === 0) await awaitEvent(client, prefix, puts, signal);
+          }
+        })
+      );
     },
     tryTake: async () => {
       for (;;) {

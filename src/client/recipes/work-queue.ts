@@ -38,6 +38,7 @@ import { jobKeys } from './job-keys.ts';
 import { work } from './job-worker.ts';
 import { enqueue, readFront } from './queue.ts';
 import { rangeResultAt } from './txn-results.ts';
+import { takeInTurn } from './waiting-takers.ts';
 import { watchEvents } from './watch-events.ts';
 
 /** Available jobs that a worker tries to claim, in order, before it reads the queue again. */
@@ -92,22 +93,34 @@ export function createWorkQueue<T, Input>(
 }
 
 function take<T>(queue: Queue<T>, signal: AbortSignal | undefined): Promise<Delivery<T>> {
+  const attempt = async (onClaimed?: () => void): Promise<Delivery<T> | number> => {
+    await unlessAborted(signal, queue.undoing);
+    return await tryTake(queue, { signal }, onClaimed);
+  };
   return persist(queue.client, signal, async () => {
-    for (;;) {
-      await unlessAborted(signal, queue.undoing);
-      const found = await tryTake(queue, { signal });
-      if (typeof found !== 'number') return found;
-      await awaitAvailable(queue, found, signal);
-    }
+    const first = await attempt();
+    if (typeof first !== 'number') return first;
+    return await takeInTurn(queue.client, `jobs ${queue.name}`, signal, async (endTurn) => {
+      for (;;) {
+        // The turn ends with the claim, because the user's schema may take long to validate a job.
+        const found = await attempt(endTurn);
+        if (typeof found !== 'number') return found;
+        await awaitAvailable(queue, found, signal);
+      }
+    });
   });
 }
 
 /** Claims the first available job. If there is none, returns the revision of the search. */
-async function tryTake<T>(queue: Queue<T>, call: CallOptions): Promise<Delivery<T> | number> {
+async function tryTake<T>(
+  queue: Queue<T>,
+  call: CallOptions,
+  onClaimed?: () => void,
+): Promise<Delivery<T> | number> {
   for (;;) {
     const { ids, revision } = await findAvailable(queue, call);
     if (ids.length === 0) return revision;
-    const delivery = await deliverFirst(queue, ids, call);
+    const delivery = await deliverFirst(queue, ids, call, onClaimed);
     if (delivery !== undefined) return delivery;
   }
 }
@@ -136,6 +149,7 @@ async function deliverFirst<T>(
   queue: Queue<T>,
   ids: readonly string[],
   call: CallOptions,
+  onClaimed: (() => void) | undefined,
 ): Promise<Delivery<T> | undefined> {
   const { client, name, ttlSeconds } = queue;
   const lease = await client.holdLease(ttlSeconds, call);
@@ -145,6 +159,7 @@ async function deliverFirst<T>(
     try {
       const claim = await tryClaim(candidate, call);
       if (claim === undefined) continue;
+      onClaimed?.();
       const delivery = await admit(queue, claim, call);
       if (delivery !== undefined) return delivery;
       break;

@@ -2,6 +2,7 @@ import t from 'tap';
 import { type Client, createQueue, ErrorCode, PRIORITY_MAX } from '../../../../src/kvorum.ts';
 import { clientOf } from '../../../support/node/admit/auth-fixture.ts';
 import { clusterFor } from '../../../support/test-cluster.ts';
+import { until } from '../../../support/wait.ts';
 
 const { endpoints } = await clusterFor(t, 1);
 const makeClient = () => clientOf(t, endpoints);
@@ -101,4 +102,35 @@ t.test('a queue ignores keys that only share a prefix with its name', async (t) 
   await createQueue(client, 'name-longer').add('x');
   await client.put('name', 'x');
   t.equal(await createQueue(client, 'name').tryTake(), undefined);
+});
+
+t.test('an item wakes one of the takers that wait on a client, in order of arrival', async (t) => {
+  const client = makeClient();
+  let [readCount, watchCount] = [0, 0];
+  const counting: Client = {
+    ...client,
+    range: (key, options) => client.range(key, options).finally(() => (readCount += 1)),
+    watch: (key, options) => {
+      watchCount += 1;
+      return client.watch(key, options);
+    },
+  };
+  const count = 20;
+  const stops = Array.from({ length: count }, () => new AbortController());
+  const takes = stops.map(({ signal }) => createQueue(counting, 'herd').take({ signal }));
+  await until(() => readCount === count + 1 && watchCount === 1);
+  // The first one watches, and the other is in the middle of the line.
+  const aborted = [0, 5];
+  for (const slot of aborted) {
+    stops[slot]!.abort();
+    await t.rejects(takes[slot]!, { name: 'AbortError' });
+  }
+  const queue = createQueue(client, 'herd');
+  for (const [slot, take] of takes.entries()) {
+    if (aborted.includes(slot)) continue;
+    await queue.add(String(slot));
+    t.equal(String((await take).value), String(slot));
+  }
+  t.ok(readCount <= 3 * count, `${readCount} reads`);
+  t.ok(watchCount <= count, `${watchCount} watches`);
 });

@@ -2,7 +2,9 @@
 
 import t from 'tap';
 import { z } from 'zod';
+import type { Client } from '../../../../include/client.ts';
 import { ErrorCode } from '../../../../src/client/library.ts';
+import { createWorkQueue } from '../../../../src/client/recipes/work-queue.ts';
 import { connectPartitionable, warningsOf } from '../../../support/client/library-cluster.ts';
 import { aborted } from '../../../support/client/recipes/embedded.ts';
 import { clusterFor } from '../../../support/test-cluster.ts';
@@ -99,6 +101,49 @@ t.test('a delayed job is skipped until its delay ends', async (t) => {
   const taking = queue.take();
   await client.revokeLease((await client.range('delayed/delays/', { prefix: true })).kvs[0]!.lease);
   await (await taking).ack();
+});
+
+t.test('a job wakes one of the takers that wait on a client', async (t) => {
+  let searchCount = 0;
+  const counting: Client = {
+    ...client,
+    range: (key, options) => client.range(key, options).finally(() => (searchCount += 1)),
+  };
+  const count = 20;
+  const takes = Array.from({ length: count }, () =>
+    createWorkQueue<number, never>(counting, 'herd', PATIENT).take(),
+  );
+  await until(() => searchCount === count + 1);
+  const waiting = new Map(takes.map((take, slot) => [slot, take.then((job) => ({ slot, job }))]));
+  for (let value = 0; value < count; value += 1) {
+    await client.workQueue('herd').add(value);
+    const { slot, job } = await Promise.race(waiting.values());
+    waiting.delete(slot);
+    t.equal(job.value, value);
+    await job.ack();
+  }
+  // A taker searches on arrival, on its turn, after the last job's ack and after its job's add.
+  t.ok(searchCount <= 4 * count, `${searchCount} searches`);
+});
+
+t.test('a job whose validation is slow does not delay the next waiting taker', async (t) => {
+  let searchCount = 0;
+  const counting: Client = {
+    ...client,
+    range: (key, options) => client.range(key, options).finally(() => (searchCount += 1)),
+  };
+  let isValidating = true;
+  const schema = z.string().refine(async (value) => {
+    await until(() => value !== 'slow' || !isValidating);
+    return true;
+  });
+  const queue = createWorkQueue(counting, 'validated', { ...PATIENT, schema });
+  const takes = [queue.take(), queue.take()];
+  await until(() => searchCount === takes.length + 1);
+  for (const value of ['slow', 'fast']) await client.workQueue('validated').add(value);
+  t.equal((await Promise.race(takes)).value, 'fast');
+  isValidating = false;
+  for (const job of await Promise.all(takes)) await job.ack();
 });
 
 t.test('a waiting worker finds a job whose event was compacted', async (t) => {
