@@ -13,7 +13,12 @@
  */
 
 import { WatchError, type WatchEvents } from '../../../include/client.ts';
-import type { WatchBatch, WatchEvent, WatchRequest } from '../../../include/kvstore.ts';
+import {
+  NO_RANGE_END,
+  type WatchBatch,
+  type WatchEvent,
+  type WatchRequest,
+} from '../../../include/kvstore.ts';
 import {
   ErrorCode,
   type ForwardedPrincipal,
@@ -70,7 +75,7 @@ type ProgressRequest = {
 /** Options of a watch. */
 export type ResumableWatchOptions = {
   readonly router: Channel;
-  /** The watch request. Its start revision applies to the first create request. */
+  /** The watch request, which is not retained. Its start revision applies to the first attempt. */
   readonly request: WatchRequest;
   /** The principal on whose behalf a gateway watches. Defaults to the client's own user, if any. */
   readonly principal?: ForwardedPrincipal | undefined;
@@ -85,7 +90,14 @@ export type ResumableWatchOptions = {
 
 /** A client's watch, which re-creates itself after a disconnect. */
 export class ResumableWatch implements WatchListener<Link> {
-  readonly #options: ResumableWatchOptions;
+  readonly #router: Channel;
+  readonly #principal: ForwardedPrincipal | undefined;
+  readonly #connectionId: number | undefined;
+  readonly #only: Endpoint | undefined;
+  readonly #sink: WatchSink;
+  /** Its keys are Latin-1, because a buffer costs more, or keeps the larger one that it views. */
+  readonly #request: Omit<WatchRequest, 'key' | 'rangeEnd' | 'startRevision'> &
+    Readonly<Record<'key' | 'rangeEnd', string>>;
 
   /** The first revision not received in full; 0 until a node reports its current revision. */
   #next: number;
@@ -111,7 +123,15 @@ export class ResumableWatch implements WatchListener<Link> {
   #hasEnded = false;
 
   constructor(options: ResumableWatchOptions) {
-    this.#options = options;
+    const { prevKv, noPut, noDelete, progressNotify } = options.request;
+    const key = options.request.key.toString('latin1');
+    const rangeEnd = options.request.rangeEnd.toString('latin1');
+    this.#request = { key, rangeEnd, prevKv, noPut, noDelete, progressNotify };
+    this.#router = options.router;
+    this.#principal = options.principal;
+    this.#connectionId = options.connectionId;
+    this.#only = options.only;
+    this.#sink = options.sink;
     this.#next = options.request.startRevision;
     this.#history = options.router.history;
     this.#wasAccepted = options.isResumed ?? false;
@@ -120,6 +140,11 @@ export class ResumableWatch implements WatchListener<Link> {
   /** Starts the watch. Call it once; it may call the sink's `onFailed` synchronously. */
   start(): void {
     this.#create();
+  }
+
+  /** The start of the watched range. */
+  get key(): Buffer {
+    return Buffer.from(this.#request.key, 'latin1');
   }
 
   /** True while a node is streaming events to this watch. */
@@ -153,7 +178,7 @@ export class ResumableWatch implements WatchListener<Link> {
     const link = this.#link;
     if (link === undefined || this.#isPausing) return;
     this.#isPausing = true;
-    cancelAtNode(this.#options.router, link, this.#watchId, () => {
+    cancelAtNode(this.#router, link, this.#watchId, () => {
       if (this.#link !== link || !this.#isPausing) return;
       const isResumed = this.#isResumed;
       this.#detach();
@@ -203,14 +228,14 @@ export class ResumableWatch implements WatchListener<Link> {
     const progressRequests = this.#progressRequests;
     // Keep a create request that was already sent: its response triggers the cancellation.
     const call = this.#call;
-    if (call !== undefined && call.state !== CallState.Sent) this.#options.router.cancel(call);
+    if (call !== undefined && call.state !== CallState.Sent) this.#router.cancel(call);
     this.#progressRequests = [];
     for (const pending of progressRequests) pending.reject(error);
     this.#cancel(onDone);
   }
 
   onEvents(batch: WatchBatch): void {
-    if (this.#options.sink.isFull()) {
+    if (this.#sink.isFull()) {
       this.hold();
       return;
     }
@@ -218,7 +243,7 @@ export class ResumableWatch implements WatchListener<Link> {
     const isWhole = this.#fragments.length === 0 && !batch.isFragment;
     if (!isWhole) {
       for (const event of batch.events) this.#fragments.push(event);
-      this.#options.sink.onFragment?.(batch, this.#fragments);
+      this.#sink.onFragment?.(batch, this.#fragments);
     }
     if (batch.isFragment || this.#hasEnded) return;
     const events = isWhole ? batch.events : this.#fragments;
@@ -241,7 +266,7 @@ export class ResumableWatch implements WatchListener<Link> {
       return;
     }
     const error = new KvorumError(code);
-    if (!prepareRetry(this.#options.router, link, error)) return this.#fail(error);
+    if (!prepareRetry(this.#router, link, error)) return this.#fail(error);
     this.#failedCount += 1;
     if (!isHeld) this.#create();
   }
@@ -253,25 +278,30 @@ export class ResumableWatch implements WatchListener<Link> {
   }
 
   onStale(): void {
-    if (this.#options.only !== undefined) return;
+    if (this.#only !== undefined) return;
     this.#cancel();
     this.#create();
   }
 
   /** Creates the watch at a node, starting at the first revision not yet received. */
   #create(): void {
-    const { router, request, principal, only, sink } = this.#options;
-    this.#watchId = router.nextWatchId();
+    const { rangeEnd, prevKv, noPut, noDelete, progressNotify } = this.#request;
+    this.#watchId = this.#router.nextWatchId();
     const body = {
-      ...request,
       watchId: this.#watchId,
+      key: this.key,
+      rangeEnd: rangeEnd === '' ? NO_RANGE_END : Buffer.from(rangeEnd, 'latin1'),
+      prevKv,
+      noPut,
+      noDelete,
+      progressNotify,
       startRevision: this.#next,
       isResumed: this.#wasAccepted,
     };
     const create = { type: FrameType.WatchCreate, body } as const;
-    this.#call = router.start(
-      withPrincipal(sink.resumesAs?.() ?? principal, create, this.#options.connectionId),
-      only,
+    this.#call = this.#router.start(
+      withPrincipal(this.#sink.resumesAs?.() ?? this.#principal, create, this.#connectionId),
+      this.#only,
       Number.POSITIVE_INFINITY,
       (reply, link) => {
         if (reply.type === FrameType.WatchCreate) this.#onAccepted(link, reply.body);
@@ -291,19 +321,19 @@ export class ResumableWatch implements WatchListener<Link> {
     }
     if (this.#next === 0) {
       this.#next = header.revision + 1;
-      this.#history = this.#options.router.history;
+      this.#history = this.#router.history;
     }
     if (this.#history.aborted)
       return this.#fail(new WatchError(header.revision, this.#history.reason));
     link.listen(this.#watchId, this);
     for (const pending of this.#progressRequests) this.#requestProgress(pending);
-    this.#options.sink.onAccepted(this.#next, header);
+    this.#sink.onAccepted(this.#next, header);
   }
 
   #requestProgress(pending: ProgressRequest): void {
     if (this.#link === undefined || this.#hasEnded) return; // sent after the watch resumes
-    pending.call = this.#options.router.start(
-      internalRequest(this.#options.router.credentials, { type: FrameType.WatchProgress }),
+    pending.call = this.#router.start(
+      internalRequest(this.#router.credentials, { type: FrameType.WatchProgress }),
       this.#link.endpoint,
       Number.POSITIVE_INFINITY,
       (reply) => this.#onProgress(pending, reply.body.revision),
@@ -326,20 +356,20 @@ export class ResumableWatch implements WatchListener<Link> {
 
   #deliver(batch: WatchEvents, revision: number): void {
     this.#next = Math.max(this.#next, batch.revision + 1);
-    this.#options.sink.onBatch(batch, revision);
+    this.#sink.onBatch(batch, revision);
   }
 
   #fail(error: KvorumError): void {
     if (this.#hasEnded) return;
     this.end(error);
-    this.#options.sink.onFailed(error);
+    this.#sink.onFailed(error);
   }
 
   /** Stops listening and cancels the watch at the node. See `cancelAtNode` for `onDone`. */
   #cancel(onDone: (revision: number) => void = NO_OP): void {
     const link = this.#link;
     this.#detach();
-    cancelAtNode(this.#options.router, link, this.#watchId, onDone);
+    cancelAtNode(this.#router, link, this.#watchId, onDone);
   }
 
   /** Detaches from the link. An incomplete revision is dropped and requested again later. */
@@ -350,7 +380,7 @@ export class ResumableWatch implements WatchListener<Link> {
     this.#isResumed = false;
     this.#fragments = [];
     for (const pending of this.#progressRequests) {
-      if (pending.call !== undefined) this.#options.router.cancel(pending.call);
+      if (pending.call !== undefined) this.#router.cancel(pending.call);
       pending.call = undefined;
     }
   }

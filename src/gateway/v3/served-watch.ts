@@ -18,15 +18,9 @@
 
 import { WatchError, type WatchEvents } from '../../../include/client.ts';
 import { NoticeKind } from '../../../include/clients.ts';
-import {
-  type Identity,
-  NO_RANGE_END,
-  type WatchBatch,
-  type WatchEvent,
-} from '../../../include/kvstore.ts';
+import type { Identity, WatchBatch, WatchEvent } from '../../../include/kvstore.ts';
 import { ENVELOPE_BYTES } from '../../../include/limits.ts';
 import { ErrorCode, KvorumError, type ReplyHeader } from '../../../include/rpc.ts';
-import { unpooledCopy } from '../../base/unpooled-copy.ts';
 import { ResumableWatch, type WatchSink } from '../../client/operations/resumable-watch.ts';
 import type { WatchCreateRequest } from '../../etcd/schema/watch.ts';
 import type { Call } from '../calls/call.ts';
@@ -38,6 +32,9 @@ import { LargeRevision } from './watch-memory.ts';
 /** Filter values of WatchCreateRequest. */
 const NO_PUT = 0;
 const NO_DELETE = 1;
+
+/** Ends a watch. No client sees it, so all watches share one and its stack trace. */
+const STOPPED: KvorumError = new KvorumError(ErrorCode.Stopped);
 
 /** Receives a watch's events and state changes. */
 export type WatchOwner = {
@@ -86,8 +83,6 @@ export type Backlog = (typeof Backlog)[keyof typeof Backlog];
 /** A client's watch, backed by a watch on the local node. */
 export class ServedWatch implements WatchSink {
   readonly id: bigint;
-  /** The start of the watched range. */
-  readonly key: Buffer;
   /** The highest revision received from the node. */
   revision = 0;
   /** Whether the node has confirmed the watch's creation. */
@@ -114,8 +109,6 @@ export class ServedWatch implements WatchSink {
     request: WatchCreateRequest,
   ) {
     this.id = id;
-    // Copy the keys, because the watch outlives the request's buffer.
-    this.key = unpooledCopy(request.key);
     this.#node = node;
     this.#owner = owner;
     this.#outbox = outbox;
@@ -128,8 +121,8 @@ export class ServedWatch implements WatchSink {
       only: node.endpoint,
       sink: this,
       request: {
-        key: this.key,
-        rangeEnd: request.range_end.length === 0 ? NO_RANGE_END : unpooledCopy(request.range_end),
+        key: request.key,
+        rangeEnd: request.range_end,
         startRevision: request.start_revision,
         prevKv: request.prev_kv,
         noPut: request.filters.includes(NO_PUT),
@@ -137,6 +130,11 @@ export class ServedWatch implements WatchSink {
         progressNotify: request.progress_notify,
       },
     });
+  }
+
+  /** The start of the watched range. */
+  get key(): Buffer {
+    return this.#flow.key;
   }
 
   /** Whether the watch is currently receiving events from the node. */
@@ -158,7 +156,7 @@ export class ServedWatch implements WatchSink {
   cancel(): void {
     this.#dropClaim();
     this.#reportReleased();
-    this.#flow.end(new KvorumError(ErrorCode.Stopped), (revision) => {
+    this.#flow.end(STOPPED, (revision) => {
       this.#owner.onCancelled(this, Math.max(this.revision, revision));
     });
   }
@@ -167,7 +165,7 @@ export class ServedWatch implements WatchSink {
   close(): void {
     this.#dropClaim();
     this.#reportReleased();
-    this.#flow.end(new KvorumError(ErrorCode.Stopped));
+    this.#flow.end(STOPPED);
   }
 
   /** Resumes a watch that was paused by its client's backlog. */

@@ -40,7 +40,7 @@ const GO_CODES: ReadonlyMap<ErrorCode, string> = new Map([
 export type WatchStreams = Set<{
   readonly watchCount: number;
   /** Returns the start keys of the stream's watches. */
-  readonly watchedKeys: () => readonly Buffer[];
+  readonly watchedKeys: () => Iterable<Buffer>;
   /** Returns how many of them are not registered with the node, because the client is slow. */
   readonly pausedCount: () => number;
 }>;
@@ -124,8 +124,8 @@ class WatchCall implements Receiver<WatchRequest>, WatchOwner {
     return this.#call.sendEncoded === undefined;
   }
 
-  watchedKeys(): readonly Buffer[] {
-    return Array.from(this.#watches.values(), ({ key }) => key);
+  *watchedKeys(): Iterable<Buffer> {
+    for (const { key } of this.#watches.values()) yield key;
   }
 
   pausedCount(): number {
@@ -331,13 +331,13 @@ class WatchCall implements Receiver<WatchRequest>, WatchOwner {
    */
   #queryProgress(): void {
     if (this.#pendingProgressCount === 0 || this.#isQueryingProgress) return;
-    const watches = [...this.#watches.values()].filter(({ isCreated }) => isCreated);
-    if (!watches.every(({ isLive }) => isLive)) return;
+    if (this.pausedCount() > 0) return;
+    const hasWatches = this.#watches.size > this.#creatingCount;
     const count = this.#pendingProgressCount;
     const acceptCount = this.#acceptCount;
     this.#isQueryingProgress = true;
     this.#node.progress(
-      watches.length > 0,
+      hasWatches,
       (revision) => {
         this.#isQueryingProgress = false;
         const coversAllWatches = acceptCount === this.#acceptCount;
@@ -348,7 +348,7 @@ class WatchCall implements Receiver<WatchRequest>, WatchOwner {
       },
       (error) => {
         this.#isQueryingProgress = false;
-        if (watches.length === 0) failCall(this.#call, error);
+        if (!hasWatches) failCall(this.#call, error);
       },
     );
   }

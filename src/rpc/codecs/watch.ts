@@ -81,7 +81,9 @@ export const WATCH_CREATE = f.convert(
   },
   (watch) => {
     const { watchId, key, rangeEnd, startRevision } = watch;
-    return { watchId, key, rangeEnd, startRevision, flags: { isResumed: false, ...watch } };
+    const { prevKv, noPut, noDelete, progressNotify, isResumed = false } = watch;
+    const flags = { prevKv, noPut, noDelete, progressNotify, isResumed };
+    return { watchId, key, rangeEnd, startRevision, flags };
   },
 );
 
