@@ -120,6 +120,9 @@ export type WatchCounts = {
   readonly lagging: number;
 };
 
+/** Calls `run` after CATCH_UP_GATHER_MS, and then continues the catch-up. */
+export type Defer = (run: () => void) => void;
+
 /** All watches of one member. */
 export type WatchHub = {
   readonly open: (sink: WatchSink) => WatchStream;
@@ -129,9 +132,10 @@ export type WatchHub = {
   readonly isOverloaded: () => boolean;
   /**
    * Advances lagging watches for 1 to 2 ms.
+   * @param defer times a wait for further watches; without it, no watch waits
    * @returns true if more work is ready
    */
-  readonly catchUp: () => boolean;
+  readonly catchUp: (defer?: Defer) => boolean;
   /**
    * Sends a progress notification to each watch that requested them and has received nothing since
    * the last one. If there are many, catchUp sends the rest.
@@ -182,6 +186,12 @@ export const CATCH_UP_STEP_BYTES_MAX = 1024 * 1024;
  * further watch joins the nearest cohort at an earlier position, or waits.
  */
 export const CATCH_UP_COHORTS_MAX = 8;
+
+/**
+ * Milliseconds for which a range watch that has just missed a catch-up waits, so that further
+ * watches can share the next one (etcd: up to 100 for every lagging watch).
+ */
+export const CATCH_UP_GATHER_MS = 50;
 
 /**
  * Bytes of events queued for a client at which its watches are paused. They catch up from the

@@ -49,13 +49,18 @@ export function findGroups(cohort: Cohort, key: string, found: Group[]): void {
   }
 }
 
-/** Removes and returns up to `countMax` arbitrary watches of a cohort. */
+/**
+ * Removes and returns up to `countMax` arbitrary watches of a cohort. They resume at the start of
+ * the cohort's revision, or at their own later one.
+ */
 export function takeWatches(cohort: Cohort, countMax: number): Watch[] {
   const taken: Watch[] = [];
   const takeFrom = ({ watches }: Group): boolean => {
     while (watches.length > 0 && taken.length < countMax) {
       const watch = watches.at(-1)!;
       removeFromCohort(watch);
+      watch.nextMain = Math.max(watch.nextMain, cohort.main);
+      watch.nextSub = 0;
       taken.push(watch);
     }
     return taken.length < countMax;

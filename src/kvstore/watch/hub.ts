@@ -28,6 +28,7 @@
 
 import {
   CATCH_UP_STEP_REVISIONS_MAX,
+  type Defer,
   type WatchCounts,
   type WatchHub,
   type WatchRequest,
@@ -78,7 +79,7 @@ export function createWatchHub(state: () => StoreState): StoreWatches {
     open: (sink) => hub.open(sink),
     notify: () => hub.notify(),
     isOverloaded: () => hub.isOverloaded,
-    catchUp: () => hub.catchUp(),
+    catchUp: (defer = (run) => run()) => hub.catchUp(defer),
     notifyProgress: () => hub.notifyProgress(),
     endAll: (code) => hub.endAll(code),
     counts: () => hub.counts(),
@@ -164,7 +165,7 @@ class Hub {
     return !this.#lagging.needsRevision(state.compactRevision);
   }
 
-  catchUp(): boolean {
+  catchUp(defer: Defer): boolean {
     const state = this.#state();
     this.#removeClosed();
     this.#progress.step(this.#live);
@@ -172,13 +173,13 @@ class Hub {
     this.#skipUnwatched(state);
     if (this.#live.main <= state.revision) this.#advance(state, this.#live, this.#parkLive);
     this.#isCohortsTurn = !this.#isCohortsTurn;
-    if (this.#lagging.count > 0 && (this.#isCohortsTurn || this.#due.count === 0)) {
+    if (this.#lagging.hasReady && (this.#isCohortsTurn || this.#due.count === 0)) {
       this.#advanceLagging(state);
     } else {
-      this.#serveStreams(state);
+      this.#serveStreams(state, defer);
     }
     const isLate = this.#live.main <= state.revision || this.#progress.isInProgress;
-    return isLate || this.#lagging.count > 0 || this.#due.count > 0 || this.#closing.size > 0;
+    return isLate || this.#lagging.hasReady || this.#due.count > 0 || this.#closing.size > 0;
   }
 
   notifyProgress(): void {
@@ -346,28 +347,28 @@ class Hub {
     this.#runSyncCallbacks(stream);
   }
 
-  #serveStreams(state: StoreState): void {
+  #serveStreams(state: StoreState, defer: Defer): void {
     let visits = 0;
     while (visits < CATCH_UP_STEP_REVISIONS_MAX) {
       const stream = this.#due.shift();
       if (stream === undefined) return;
       stream.isDue = false;
-      visits += this.#serve(state, stream);
+      visits += this.#serve(state, stream, defer);
       this.#schedule(stream);
     }
   }
 
   /** Advances the watches in a stream's queue. Returns the number of visits spent. */
-  #serve(state: StoreState, stream: StreamState): number {
+  #serve(state: StoreState, stream: StreamState, defer: Defer): number {
     let visits = 1;
     for (const watch of stream.queue) {
       if (visits >= STREAM_VISITS_MAX || stream.isClosed || !canDeliver(stream)) break;
-      visits += this.#advanceWatch(state, watch);
+      visits += this.#advanceWatch(state, watch, defer);
     }
     return visits;
   }
 
-  #advanceWatch(state: StoreState, watch: Watch): number {
+  #advanceWatch(state: StoreState, watch: Watch, defer: Defer): number {
     if (isCompacted(state, watch.nextMain) || resumesFromSkipped(state, watch.nextMain)) {
       const oldest = firstUnskipped(state, Math.max(watch.nextMain, state.compactRevision));
       this.#end(watch, ErrorCode.Compacted, oldest);
@@ -380,7 +381,7 @@ class Hub {
     if (watch.end === SINGLE_KEY) return this.#advanceKeyWatch(state, watch);
     const { queue } = watch.stream;
     queue.delete(watch);
-    if (!this.#lagging.take(watch)) queue.add(watch);
+    if (!this.#lagging.take(watch, defer)) queue.add(watch);
     return 1;
   }
 
@@ -405,19 +406,16 @@ class Hub {
 
   #advanceLagging(state: StoreState): void {
     const cohort = this.#lagging.pick();
-    if (cohort.main > state.revision) {
-      for (const watch of takeWatches(cohort, STEP_WATCHES_MAX)) {
-        watch.nextMain = Math.max(watch.nextMain, cohort.main);
-        this.#join(watch);
-      }
-    } else if (isCompacted(state, cohort.main) && !cohort.wasHeld) {
-      for (const watch of takeWatches(cohort, STEP_WATCHES_MAX)) {
-        watch.nextMain = Math.max(watch.nextMain, cohort.main);
-        // The watch may be ahead of its cohort, so the queue checks whether it is compacted.
-        this.#enqueue(watch);
-      }
-    } else {
+    if (isCompacted(state, cohort.main) && !cohort.wasHeld) {
+      // A watch may be ahead of its cohort, so the queue checks whether it is compacted.
+      for (const watch of takeWatches(cohort, STEP_WATCHES_MAX)) this.#enqueue(watch);
+    } else if (cohort.main <= state.revision) {
+      const { main, sub } = cohort;
       this.#advance(state, cohort, this.#enqueue);
+      if (cohort.main <= state.revision) this.#lagging.advanced(cohort, { main, sub });
+    }
+    if (cohort.main > state.revision) {
+      for (const watch of takeWatches(cohort, STEP_WATCHES_MAX)) this.#join(watch);
     }
     if (cohort.count === 0) this.#lagging.delete(cohort);
   }

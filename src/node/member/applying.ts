@@ -1,5 +1,6 @@
 /** The part of a member that changes the store, by entries or a snapshot, and responds. */
 
+import { CATCH_UP_GATHER_MS } from '../../../include/kvstore.ts';
 import { unlessCorrupt } from '../../kvstore/halt-on-corruption.ts';
 import { Applier } from '../apply/applier.ts';
 import { BackgroundRemoval } from '../apply/background-removal.ts';
@@ -80,6 +81,11 @@ export function createApplying(
       membership.snapshotInstalled(index);
     },
   });
-  const watchNotifier = new WatchNotifier(store, maintenance);
+  const watchNotifier = new WatchNotifier(store, maintenance, (run) => {
+    clock.after(CATCH_UP_GATHER_MS, () => {
+      run();
+      schedulePump();
+    });
+  });
   return { applier, removal, installer, watchNotifier, invalidateCaches };
 }

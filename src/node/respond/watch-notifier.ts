@@ -3,7 +3,7 @@
  * or the auth setting change. Both run in bounded steps, one per pass of the member loop.
  */
 
-import type { AuthStatus } from '../../../include/kvstore.ts';
+import type { AuthStatus, Defer } from '../../../include/kvstore.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
 import { unlessCorrupt } from '../../kvstore/halt-on-corruption.ts';
 import type { Store } from '../../kvstore/store.ts';
@@ -20,13 +20,19 @@ export class WatchNotifier {
   isOverloaded = false;
   readonly #store: Pick<Store, 'watches' | 'auth'>;
   readonly #health: { readonly isCorrupt: boolean };
+  readonly #defer: Defer;
   readonly #reauthorizers: Set<Reauthorizer> = new Set();
   /** The auth state for which the last reauthorization began. */
   #authStatus: AuthStatus | undefined;
   /** The remaining steps of the reauthorization in progress. */
   #reauthorization: Iterator<void> | undefined;
 
-  constructor(store: Pick<Store, 'watches' | 'auth'>, health: { readonly isCorrupt: boolean }) {
+  constructor(
+    store: Pick<Store, 'watches' | 'auth'>,
+    health: { readonly isCorrupt: boolean },
+    defer: Defer,
+  ) {
+    this.#defer = defer;
     this.#store = store;
     this.#health = health;
   }
@@ -48,7 +54,7 @@ export class WatchNotifier {
     if (this.#health.isCorrupt) return watches.endAll(ErrorCode.CorruptCluster);
     const deliver = (): boolean => {
       watches.notify();
-      const hasMore = watches.catchUp();
+      const hasMore = watches.catchUp(this.#defer);
       this.isOverloaded = watches.isOverloaded();
       return hasMore;
     };

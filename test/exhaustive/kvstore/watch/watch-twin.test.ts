@@ -51,6 +51,7 @@ class Run {
   readonly #ahead: Store;
   readonly #model = new HistoryModel();
   readonly #clients: Client[] = [];
+  readonly #deferred: (() => void)[] = [];
   #isCutOff = false;
   #watchCount = 0;
   /** The first failure. */
@@ -72,7 +73,8 @@ class Run {
     else if (choice < 700) this.#drain();
     else if (choice < 760) this.#store.watches.notify();
     else if (choice < 800) this.#step(this.#store);
-    else if (choice < 900) this.#store.watches.catchUp();
+    else if (choice < 890) this.#store.watches.catchUp((run) => this.#deferred.push(run));
+    else if (choice < 900) this.#deferred.shift()?.();
     else if (choice < 905) this.#reopenClient();
     else if (choice < 910) this.#askInSync();
     else if (choice < 910 + this.#shape.compactChance) this.#compact();
@@ -86,6 +88,7 @@ class Run {
     if (this.#isCutOff) await this.#cutOff();
     while (this.#store.deletions.step());
     this.#store.watches.notify();
+    for (const run of this.#deferred) run();
     for (let hasMore = true; hasMore; ) {
       while (this.#store.watches.catchUp());
       hasMore = this.#clients.some((client) => this.#isFull(client));

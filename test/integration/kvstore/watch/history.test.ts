@@ -180,3 +180,56 @@ t.test('all watches catch up when they have more start revisions than cohorts', 
   }
   await store.close();
 });
+
+/** Opens a store with a history of `stepCount` catch-up steps, over the keys k0 to k9. */
+async function openHistory(stepCount: number): ReturnType<typeof openWatched> {
+  const watched = await openWatched();
+  for (let round = 0; round < stepCount * CATCH_UP_STEP_REVISIONS_MAX; round += 1) {
+    apply(watched.store, `put k${round % 10} ${round}`);
+  }
+  watched.store.watches.notify();
+  return watched;
+}
+
+/** Returns whether a watch of k0 has received each of its events from `start` on, in order. */
+function hasAll(listener: Listener, watchId: number, start: number, stepCount: number): boolean {
+  const events = listener.batchesOf(watchId).flatMap((batch) => batch.events);
+  const count = (2 + stepCount * CATCH_UP_STEP_REVISIONS_MAX - start) / 10;
+  return (
+    events.length === count && events.every(({ kv }, at) => kv.modRevision === start + 10 * at)
+  );
+}
+
+t.test('watches that resume one by one share two passes over the history', async (t) => {
+  const stepCount = 10;
+  const { store, listener, stream } = await openHistory(stepCount);
+  const deferred: (() => void)[] = [];
+  const step = (): boolean => store.watches.catchUp((run) => deferred.push(run));
+  const ids = Array.from({ length: 50 }, (_, id) => id);
+  for (const id of ids) {
+    stream.create(id, watchOf('k0', 'k1', { startRevision: 2 }));
+    step();
+    step();
+  }
+  t.notOk(step(), 'watches that wait are no work');
+  t.ok(hasAll(listener, 0, 2, stepCount), 'the first watch does not wait');
+  t.equal(store.watches.counts().lagging, ids.length - 1);
+  t.equal(deferred.length, 1);
+  deferred[0]!();
+  t.equal(catchUp(store), stepCount);
+  t.ok(ids.every((id) => hasAll(listener, id, 2, stepCount)));
+  await store.close();
+});
+
+t.test('a cohort merges with one that it overtakes', async (t) => {
+  const stepCount = 20;
+  const { store, listener, stream } = await openHistory(stepCount);
+  const starts = [2, 1_502, 3_002, 4_502, 6_002, 7_502];
+  for (const startRevision of starts) {
+    stream.create(startRevision, watchOf('k0', 'k1', { startRevision }));
+  }
+  const steps = catchUp(store);
+  t.ok(steps < 2 * stepCount, `${steps} steps`);
+  t.ok(starts.every((start) => hasAll(listener, start, start, stepCount)));
+  await store.close();
+});
