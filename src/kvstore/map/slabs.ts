@@ -17,6 +17,7 @@
 
 import type { Table } from '../../../include/kvstore.ts';
 import { assert } from '../../base/assert.ts';
+import { copyFrom } from './copy-from.ts';
 import { SLAB_BYTES, type Slab, SlabPool, slabOver } from './slab-pool.ts';
 import { readWord } from './sort-entries.ts';
 
@@ -25,6 +26,9 @@ export const WORD_BYTES = 4;
 const SLAB_WORDS = SLAB_BYTES / WORD_BYTES;
 const SLAB_SHIFT = Math.log2(SLAB_WORDS);
 const WORD_MASK = SLAB_WORDS - 1;
+
+/** Shared, because each new empty buffer has an ArrayBuffer of its own. */
+const EMPTY = Buffer.alloc(0);
 
 /** Larger records are split at slab boundaries, so that no slab is left half empty. */
 const SHARED_WORDS_MAX = SLAB_WORDS / 4;
@@ -342,9 +346,7 @@ export function copyInto(bytes: Buffer, start: number, from: Uint8Array): void {
 }
 
 function copyOf(bytes: Buffer, start: number, sizeBytes: number): Buffer {
-  const copy = Buffer.allocUnsafe(sizeBytes);
-  bytes.copy(copy, 0, start, start + sizeBytes);
-  return copy;
+  return sizeBytes === 0 ? EMPTY : copyFrom(bytes, start, Buffer.allocUnsafe(sizeBytes));
 }
 
 /** Compares two byte ranges. Negative if the first sorts first. */
