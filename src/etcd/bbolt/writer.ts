@@ -69,7 +69,7 @@ function freelistPagesFor(pageCount: number): number {
   return Math.ceil((PAGE_HEADER_BYTES + 8 * (1 + pageCount)) / PAGE_BYTES);
 }
 
-/** Returns a writer that discards its output, to find out `pagesNeeded`. */
+/** Returns a writer that only adds up sizes and builds no page, to find out `pagesNeeded`. */
 export function createTrialWriter(): BoltWriter {
   return new BoltWriter(TRIAL_PAGES, () => {});
 }
@@ -77,6 +77,8 @@ export function createTrialWriter(): BoltWriter {
 /** Writes a bbolt database. */
 export class BoltWriter {
   readonly sizeBytes: number;
+  /** Whether only sizes matter, so that the caller of `reserve` need not write the pair. */
+  readonly isTrial: boolean;
   readonly #sink: PieceSink;
   readonly #pageCount: number;
   readonly #freelistPage: number;
@@ -97,6 +99,7 @@ export class BoltWriter {
 
   /** @param pageCount at least `pagesNeeded` for the data to be written */
   constructor(pageCount: number, sink: PieceSink) {
+    this.isTrial = pageCount === TRIAL_PAGES;
     this.#sink = sink;
     this.#pageCount = pageCount;
     this.sizeBytes = pageCount * PAGE_BYTES;
@@ -190,7 +193,7 @@ export class BoltWriter {
     for (const name of names) this.put(Buffer.from(name, 'latin1'), this.#buckets.get(name)!);
     const bytes = Buffer.alloc(PAGE_BYTES);
     writePageHeader(bytes, { id: this.#pageCount - 1, kind: PageKind.Leaf, count: this.#count }, 0);
-    this.#moveLeaf(bytes);
+    this.#fillLeaf(bytes);
     for (let slot = 0; slot < names.length; slot += 1) {
       bytes.writeUInt32LE(BUCKET_FLAG, PAGE_HEADER_BYTES + slot * ELEMENT_BYTES);
     }
@@ -211,12 +214,15 @@ export class BoltWriter {
 
   #closeLeaf(): void {
     const child = { key: this.bytes.toString('latin1', 0, this.#keyBytes[0]!), id: this.#nextPage };
-    this.#moveLeaf(this.#addNode(PageKind.Leaf, this.#count, this.#leafBytes()));
+    const page = this.#addNode(PageKind.Leaf, this.#count, this.#leafBytes());
+    if (page !== undefined) this.#fillLeaf(page);
+    this.#used = 0;
+    this.#count = 0;
     this.#addChild(0, child);
   }
 
-  /** Moves the buffered pairs into a leaf. */
-  #moveLeaf(page: Buffer): void {
+  /** Copies the buffered pairs into a leaf. */
+  #fillLeaf(page: Buffer): void {
     const dataOffset = PAGE_HEADER_BYTES + this.#count * ELEMENT_BYTES;
     let offset = dataOffset;
     for (let slot = 0; slot < this.#count; slot += 1) {
@@ -228,8 +234,6 @@ export class BoltWriter {
       offset += this.#keyBytes[slot]! + this.#valueBytes[slot]!;
     }
     this.bytes.copy(page, dataOffset, 0, this.#used);
-    this.#used = 0;
-    this.#count = 0;
   }
 
   /** A full branch leaves two children to the next, because bbolt needs two in every branch. */
@@ -246,26 +250,22 @@ export class BoltWriter {
   #closeBranch(height: number, children: readonly Child[]): void {
     const branch = { key: children[0]!.key, id: this.#nextPage };
     const page = this.#addNode(PageKind.Branch, children.length, branchBytes(children));
-    let offset = PAGE_HEADER_BYTES + children.length * ELEMENT_BYTES;
-    for (const [slot, child] of children.entries()) {
-      const element = PAGE_HEADER_BYTES + slot * ELEMENT_BYTES;
-      page.writeUInt32LE(offset - element, element);
-      page.writeUInt32LE(child.key.length, element + 4);
-      writeU64(page, element + 8, child.id);
-      page.write(child.key, offset, 'latin1');
-      offset += child.key.length;
-    }
+    if (page !== undefined) fillBranch(page, children);
     this.#addChild(height + 1, branch);
   }
 
-  /** Appends the pages of a node. The caller fills in `usedBytes` before it adds another. */
-  #addNode(kind: number, count: number, usedBytes: number): Buffer {
+  /**
+   * Appends the pages of a node. The caller fills in `usedBytes` before it adds another.
+   * @returns undefined in a trial
+   */
+  #addNode(kind: number, count: number, usedBytes: number): Buffer | undefined {
     const [id, pages] = [this.#nextPage, Math.ceil(usedBytes / PAGE_BYTES)];
     this.#nextPage += pages;
     if (this.#nextPage > this.#freelistPage) {
       const reason = `kvorum: the snapshot exceeds its announced size of ${this.sizeBytes} bytes`;
       throw new KvorumError(ErrorCode.SnapshotFailed, reason);
     }
+    if (this.isTrial) return undefined;
     const sizeBytes = pages * PAGE_BYTES;
     if (this.#pieceBytes + sizeBytes > this.#piece.length) {
       if (this.#pieceBytes > 0) this.#sink(this.#piece.subarray(0, this.#pieceBytes));
@@ -276,6 +276,18 @@ export class BoltWriter {
     this.#pieceBytes += sizeBytes;
     writePageHeader(page, { id, kind, count }, pages - 1);
     return page.fill(0, usedBytes);
+  }
+}
+
+function fillBranch(page: Buffer, children: readonly Child[]): void {
+  let offset = PAGE_HEADER_BYTES + children.length * ELEMENT_BYTES;
+  for (const [slot, child] of children.entries()) {
+    const element = PAGE_HEADER_BYTES + slot * ELEMENT_BYTES;
+    page.writeUInt32LE(offset - element, element);
+    page.writeUInt32LE(child.key.length, element + 4);
+    writeU64(page, element + 8, child.id);
+    page.write(child.key, offset, 'latin1');
+    offset += child.key.length;
   }
 }
 

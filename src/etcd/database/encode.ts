@@ -2,11 +2,21 @@
 
 import type { EtcdLease, EtcdMember } from '../../../include/etcd-files.ts';
 import type { KeyValue, Permission } from '../../../include/kvstore.ts';
+import { pairMessageBytes } from '../../rpc/codecs/pair-message.ts';
 import type { BoltWriter } from '../bbolt/writer.ts';
 import { encode, encodeBorrowed } from '../protobuf/encode.ts';
 import * as mvccpb from '../schema/mvccpb.ts';
 import { StoredAlarm, StoredLease, StoredRole, StoredUser } from '../schema/storage.ts';
 import { REVISION_BYTES, REVISION_MARK, TOMBSTONE_BYTES, TOMBSTONE_MARK } from './database.ts';
+
+const NO_PAIR: KeyValue = {
+  key: Buffer.alloc(0),
+  value: Buffer.alloc(0),
+  createRevision: 0,
+  modRevision: 0,
+  version: 0,
+  lease: 0n,
+};
 
 /** Encodes a revision key as the meta bucket stores it. */
 export function encodeRevisionKey(main: number): Buffer {
@@ -28,14 +38,21 @@ export function putRevision(
   kv: KeyValue,
   isDeletion: boolean,
 ): void {
-  const { key, value, createRevision, version, lease } = kv;
-  const record = encodeBorrowed(
-    mvccpb.KeyValue,
-    isDeletion
-      ? { ...mvccpb.KeyValue.create(), key }
-      : { key, create_revision: createRevision, mod_revision: main, version, value, lease },
-  );
+  const pair = isDeletion ? { ...NO_PAIR, key: kv.key } : kv;
   const keyBytes = isDeletion ? TOMBSTONE_BYTES : REVISION_BYTES;
+  if (writer.isTrial) {
+    writer.reserve(keyBytes, pairMessageBytes(pair));
+    return;
+  }
+  const { key, value, createRevision, modRevision, version, lease } = pair;
+  const record = encodeBorrowed(mvccpb.KeyValue, {
+    key,
+    create_revision: createRevision,
+    mod_revision: modRevision,
+    version,
+    value,
+    lease,
+  });
   const offset = writer.reserve(keyBytes, record.length);
   const { bytes } = writer;
   putRevisionKey(bytes, offset, main, sub);

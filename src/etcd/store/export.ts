@@ -5,8 +5,9 @@
  * Data that etcd has no place for is omitted: sessions, tokens, the v2 tree, prefix quotas, rate
  * limits and deny rules. Keys that any role denies are removed from the permissions of every role.
  *
- * The database states its size at its start, and etcd's quota counts all of it. So the snapshot is
- * converted twice, first only to measure it.
+ * The database states its size at its start, and etcd's quota counts all of it. So the node first
+ * sends a preview, whose records are only measured. The conversion needs no disk space, and takes
+ * one chunk per event-loop iteration.
  */
 
 import { createHash, type Hash } from 'node:crypto';

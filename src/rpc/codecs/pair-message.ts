@@ -20,9 +20,7 @@ const LOW_WORD = 0xffff_ffffn;
 /** Encodes a key-value pair into the open frame as a protobuf `kvs` field. */
 export function putPairMessage(writer: FrameWriter, pair: KeyValue): void {
   const { key, value, createRevision, modRevision, version, lease } = pair;
-  const counters = countBytes(createRevision) + countBytes(modRevision) + countBytes(version);
-  const leaseBytes = lease === 0n ? 0 : 1 + bigBytes(lease);
-  writer.varintField(KVS, sizedBytes(key) + counters + sizedBytes(value) + leaseBytes);
+  writer.varintField(KVS, pairMessageBytes(pair));
   putSized(writer, KEY, key);
   writer.varintField(CREATE_REVISION, createRevision);
   writer.varintField(MOD_REVISION, modRevision);
@@ -31,6 +29,14 @@ export function putPairMessage(writer: FrameWriter, pair: KeyValue): void {
   if (lease === 0n) return;
   writer.u8(LEASE);
   putBig(writer, lease);
+}
+
+/** Returns the size of a pair's KeyValue message. */
+export function pairMessageBytes(pair: KeyValue): number {
+  const { key, value, createRevision, modRevision, version, lease } = pair;
+  const counters = countBytes(createRevision) + countBytes(modRevision) + countBytes(version);
+  const leaseBytes = lease === 0n ? 0 : 1 + bigBytes(lease);
+  return sizedBytes(key) + counters + sizedBytes(value) + leaseBytes;
 }
 
 /** Returns the size of a varint, without its tag. */
