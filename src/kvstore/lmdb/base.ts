@@ -58,10 +58,20 @@ const CORRUPT_PAGE_CODES: ReadonlySet<number> = new Set([
   -30_797, -30_796, -30_793, -30_782, -30_779,
 ]);
 
-const NO_PAIRS: PairCursor = { key: undefined, value: undefined, advance() {}, close() {} };
+/** A cursor that also has the verified checksum of its record. */
+type StoredCursor = PairCursor & { readonly checksum: number };
+
+const NO_PAIRS: StoredCursor = {
+  key: undefined,
+  value: undefined,
+  checksum: 0,
+  advance() {},
+  close() {},
+};
 
 /** A base on one file. replaceable-base.ts adds defragmentation. */
-export type LmdbFileBase = Omit<MapBase, 'defragment' | 'close'> & {
+export type LmdbFileBase = Omit<MapBase, 'cursor' | 'defragment' | 'close'> & {
+  readonly cursor: (table: Table, bounds: ScanBounds) => StoredCursor;
   /** @param onUnused runs when nothing reads or writes the file any more, before it is unmapped */
   readonly close: (onUnused?: () => Promise<void>) => Promise<void>;
 };
@@ -134,7 +144,7 @@ class LmdbBase implements LmdbFileBase {
     return this.#view.has(table, key);
   };
 
-  readonly cursor = (table: Table, bounds: ScanBounds): PairCursor => {
+  readonly cursor = (table: Table, bounds: ScanBounds): StoredCursor => {
     // A list of cached values makes no other lookup, and must still show that the faults are over.
     this.#faults.countLookup();
     return this.#view.cursor(table, bounds);
@@ -304,7 +314,7 @@ class View implements ByteMapSnapshot {
     readPages(this.#corruptions, () => this.#trees[table]!.getBinaryFast(key, this.#options)) !==
     undefined;
 
-  readonly cursor = (table: Table, bounds: ScanBounds): PairCursor => {
+  readonly cursor = (table: Table, bounds: ScanBounds): StoredCursor => {
     if (this.#gaps.isKnownEmpty(table, bounds)) return NO_PAIRS;
     const { trees, lending, lastChecksum } = this.#file;
     const tree = (bounds.lends === true ? lending : trees)[table]!;
@@ -393,9 +403,10 @@ class View implements ByteMapSnapshot {
 }
 
 /** Adapts an lmdb-js iterator to a cursor. Keys and values are copies, unless values are lent. */
-class LmdbCursor implements PairCursor {
+class LmdbCursor implements StoredCursor {
   key: Buffer | undefined;
   value: Buffer | undefined;
+  checksum = 0;
   readonly #pairs: Iterator<{ key: Buffer; value: Buffer }>;
   readonly #table: Table;
   readonly #bounds: ScanBounds;
@@ -447,7 +458,8 @@ class LmdbCursor implements PairCursor {
       return undefined;
     }
     const { key, value } = next.value;
-    this.#corruptions.check(this.#table, key, value, this.#lastChecksum());
+    this.checksum = this.#lastChecksum();
+    this.#corruptions.check(this.#table, key, value, this.checksum);
     const isPast = isBeyond(this.#bounds, key);
     if (isPast) this.#gaps.checkStop(this.#table, this.#bounds, this.key, key);
     this.key = isPast ? undefined : key;

@@ -59,9 +59,14 @@ export class LmdbBulkLoader {
     }
   }
 
-  /** As BulkLoad.put. */
-  put(table: Table, key: Buffer, value: Buffer): boolean {
-    return this.#trees[table]!.put(key, value, checksumOf(table, key, value));
+  /** As BulkLoad.put. A record from another store file brings its checksum. */
+  put(
+    table: Table,
+    key: Buffer,
+    value: Buffer,
+    checksum: number = checksumOf(table, key, value),
+  ): boolean {
+    return this.#trees[table]!.put(key, value, checksum);
   }
 
   /** As BulkLoad.settle. */

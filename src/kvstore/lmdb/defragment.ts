@@ -164,9 +164,9 @@ export class DefragmentedCopy {
     try {
       let sizeBytes = 0;
       for (let count = 0; count < STEP_PAIRS && sizeBytes < STEP_BYTES; count += 1) {
-        const { key, value } = cursor;
+        const { key, value, checksum } = cursor;
         if (key === undefined || value === undefined) break;
-        if (!loader.put(table, key, value)) {
+        if (!loader.put(table, key, value, checksum)) {
           throw this.#source.recordCorruption(`the keys of table ${table} are out of order`);
         }
         sizeBytes += key.length + value.length;
