@@ -18,6 +18,7 @@
 import type { KeyValue } from '../../../include/kvstore.ts';
 import { assert } from '../../base/assert.ts';
 import type { Arena } from '../map/arena.ts';
+import { compareBytes } from '../map/slabs.ts';
 import {
   areCounters,
   isHeadBefore,
@@ -118,7 +119,11 @@ function isRevisionRecord(record: Buffer): boolean {
 }
 
 function linksToOlder(key: Buffer, record: Buffer): boolean {
-  return key.compare(prevKey(record)) > 0 && key.compare(jumpKey(record)) > 0;
+  return isAfter(key, record, PREV_OFFSET) && isAfter(key, record, JUMP_OFFSET);
+}
+
+function isAfter(key: Buffer, record: Buffer, offset: number): boolean {
+  return compareBytes(key, 0, key.length, record, offset, REVISION_KEY_BYTES) > 0;
 }
 
 /** Returns whether the revision deleted its key. */
