@@ -187,6 +187,8 @@ export type SnapshotReader = {
    * the buffer, and may supply one of that size. Takes about 1 ms.
    */
   readonly next: (buffer?: Buffer) => Buffer | undefined;
+  /** Returns the CRC-32 of the chunks that `next` has returned since the start or `rewind`. */
+  readonly checksum: () => number;
   /** Returns how much `next` has read. */
   readonly progress: () => PassProgress;
   /** Makes `next` start again at the first chunk. */
@@ -231,6 +233,8 @@ export type SnapshotWriter = {
    * be written. Rejects if the data is corrupt.
    */
   readonly write: (chunk: Buffer) => Promise<void>;
+  /** Returns the CRC-32 of the chunks, once the last one has been written. */
+  readonly checksum: () => number;
   /** Returns how much has been written of a snapshot whose tables have these sizes. */
   readonly progress: (sizes: readonly TableSize[]) => PassProgress;
   /**

@@ -313,6 +313,7 @@ class OpenStore {
       sizes: view.sizes,
       position: () => stream.position(),
       next: (buffer) => stream.next(buffer),
+      checksum: () => stream.checksum(),
       progress: () => stream.progress(),
       rewind: () => stream.rewind(),
       close: () => {
@@ -340,6 +341,7 @@ class OpenStore {
     const stream = new SnapshotImport(fill);
     return {
       write: (chunk) => stream.write(chunk),
+      checksum: () => stream.checksum(),
       progress: (sizes) => stream.progress(sizes),
       finish: async () => {
         const { state } = await stream.finish();

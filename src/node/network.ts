@@ -519,6 +519,7 @@ export class Network {
             meta: reader.applied,
             sizes: reader.sizes,
             nextChunk: () => runner.step(reader.position(), () => reader.next(), failSnapshot),
+            checksum: reader.checksum,
           },
           this.#stopped.signal,
         );

@@ -27,6 +27,11 @@ export class SnapshotImport {
     await this.#fill.settle();
   }
 
+  /** Returns the CRC-32 of the chunks, once the last one has been written. */
+  checksum(): number {
+    return this.#pairs.checksum;
+  }
+
   /** Returns how much has been loaded of a snapshot whose tables have these sizes. */
   progress(sizes: readonly TableSize[]): PassProgress {
     return progressOf(sizes, this.#pairs.count);

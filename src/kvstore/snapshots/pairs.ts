@@ -21,14 +21,8 @@ import { END_BYTES, END_MARK, LONG_KEY, PAIR_HEADER_BYTES, SNAPSHOT_TABLES } fro
  */
 const VALUE_BYTES_MAX = Math.max(2 * REQUEST_BYTES_CEILING, SESSION_CACHE_BYTES_MAX) + 64 * 1024;
 
-/** Bytes of a chunk that are enough to complete most pairs that the previous chunk began. */
-const JOINED_BYTES = 2 * 1024;
-
-/**
- * Receives a pair. All buffers are views of a chunk.
- * @param content the key followed by the value
- */
-export type TakePair = (table: Table, key: Buffer, value: Buffer, content: Buffer) => void;
+/** Receives a pair. Both buffers are views of a chunk. */
+export type TakePair = (table: Table, key: Buffer, value: Buffer) => void;
 
 /** Parses a snapshot's chunks into pairs. */
 export class SnapshotPairs {
@@ -52,37 +46,38 @@ export class SnapshotPairs {
     return this.#pairCount;
   }
 
-  /** Takes ownership of a chunk. @throws KvorumError FrameMalformed if the stream is corrupt */
-  write(chunk: Buffer): void {
-    const rest = this.#rest;
-    let bytes = chunk;
-    if (rest.length > 0) {
-      // Copying every chunk to complete one pair would fragment the allocator's memory.
-      const isShort = rest.length < JOINED_BYTES;
-      const start = chunk.subarray(0, JOINED_BYTES);
-      const parsedBytes = isShort ? this.#parse(Buffer.concat([rest, start])) : 0;
-      if (parsedBytes > 0) bytes = chunk.subarray(parsedBytes - rest.length);
-      else bytes = Buffer.concat([rest, chunk]);
-    }
-    // Copy the rest, so that a few bytes do not retain a large chunk.
-    this.#rest = Buffer.from(bytes.subarray(this.#parse(bytes)));
+  /** The CRC-32 of the complete items so far, including the trailer. */
+  get checksum(): number {
+    return this.#checksum;
   }
 
-  /** Processes the complete items at the start of `bytes`, and returns their size. */
-  #parse(bytes: Buffer): number {
+  /** Takes ownership of a chunk. @throws KvorumError FrameMalformed if the stream is corrupt */
+  write(chunk: Buffer): void {
+    let start = 0;
+    // Only the bytes that complete the pair are copied, and one at a time until its size is known.
+    while (this.#rest.length > 0 && start < chunk.length) {
+      const end = start + Math.max(1, itemBytes(this.#rest, 0) - this.#rest.length);
+      this.#parse(Buffer.concat([this.#rest, chunk.subarray(start, end)]));
+      start = end;
+    }
+    if (start < chunk.length) this.#parse(chunk.subarray(start));
+  }
+
+  /** Processes the complete items at the start of `bytes`, and keeps the rest. */
+  #parse(bytes: Buffer): void {
     let offset = 0;
     for (;;) {
       if (this.#isEnded && offset < bytes.length)
         throw corruptSnapshotError('there is data after its end record');
       const sizeBytes = this.#isEnded ? 0 : itemBytes(bytes, offset);
       if (sizeBytes === 0 || offset + sizeBytes > bytes.length) break;
-      const item = bytes.subarray(offset, offset + sizeBytes);
-      if (item[0] === END_MARK) this.#checkEnd(item, bytes.subarray(0, offset));
-      else this.#takePair(item);
+      if (bytes[offset] === END_MARK) this.#checkEnd(bytes, offset);
+      else this.#takePair(bytes, offset, offset + sizeBytes);
       offset += sizeBytes;
     }
-    this.#checksum = crc32(bytes.subarray(0, offset), this.#checksum);
-    return offset;
+    if (offset > 0) this.#checksum = crc32(bytes.subarray(0, offset), this.#checksum);
+    // Copy the rest, so that a few bytes do not retain a large chunk.
+    this.#rest = Buffer.from(bytes.subarray(offset));
   }
 
   /** Checks that the stream is complete. @throws KvorumError FrameMalformed */
@@ -109,32 +104,33 @@ export class SnapshotPairs {
     }
   }
 
-  #takePair(item: Buffer): void {
+  #takePair(bytes: Buffer, start: number, end: number): void {
     this.#pairCount += 1;
-    const number = item[0]! & ~LONG_KEY;
+    const number = bytes[start]! & ~LONG_KEY;
     const table = SNAPSHOT_TABLES[number];
     if (table === undefined) throw corruptSnapshotError(`it contains unknown table ${number}`);
-    const keyOffset = headerBytes(item, 0);
-    const valueOffset = keyOffset + keyBytes(item, 0);
-    const key = item.subarray(keyOffset, valueOffset);
-    const value = item.subarray(valueOffset);
+    const keyOffset = start + headerBytes(bytes, start);
+    const valueOffset = keyOffset + keyBytes(bytes, start);
+    const key = bytes.subarray(keyOffset, valueOffset);
+    const value = bytes.subarray(valueOffset, end);
     if (!isValidPair(table, key, value))
       throw corruptSnapshotError(`table ${table} contains an invalid record`);
     if (table === Table.Keys) this.#keyCount += 1;
     this.#newestMain = Math.max(this.#newestMain, mainOf(table, key, value));
-    this.#take(table, key, value, item.subarray(keyOffset));
+    this.#take(table, key, value);
   }
 
-  /** @param before the bytes before the trailer that are not in the checksum yet */
-  #checkEnd(end: Buffer, before: Buffer): void {
-    const pairCount = readCounter(end, 1);
+  /** @param start the trailer's offset. The bytes before it are not in the checksum yet */
+  #checkEnd(bytes: Buffer, start: number): void {
+    const pairCount = readCounter(bytes, start + 1);
     if (pairCount !== this.#pairCount) {
       throw corruptSnapshotError(
         `it contains ${this.#pairCount} records, but its end record specifies ${pairCount}`,
       );
     }
-    const checksum = crc32(before, this.#checksum);
-    if (end.readUInt32BE(9) !== checksum) throw corruptSnapshotError('its checksum does not match');
+    const checksum = crc32(bytes.subarray(0, start), this.#checksum);
+    if (bytes.readUInt32BE(start + 9) !== checksum)
+      throw corruptSnapshotError('its checksum does not match');
     this.#isEnded = true;
   }
 }

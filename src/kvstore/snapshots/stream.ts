@@ -83,14 +83,20 @@ export class SnapshotStream {
     let used = this.#takeCarry(chunk);
     while (used < chunk.length && this.#table < SNAPSHOT_TABLES.length)
       used = this.#fill(chunk, used);
+    this.#checksum = crc32(chunk.subarray(0, used), this.#checksum);
     if (used < chunk.length && !this.#isEnded) {
       this.#isEnded = true;
-      this.#carry = this.#encodeEnd(chunk.subarray(0, used));
-      used += this.#takeCarry(chunk.subarray(used));
-    } else {
-      this.#checksum = crc32(chunk.subarray(0, used), this.#checksum);
+      this.#carry = this.#encodeEnd();
+      const end = chunk.subarray(used, used + END_BYTES);
+      used += this.#takeCarry(end);
+      this.#checksum = crc32(end, this.#checksum);
     }
     return used === 0 ? undefined : chunk.subarray(0, used);
+  }
+
+  /** Returns the CRC-32 of the chunks that `next` has returned. */
+  checksum(): number {
+    return this.#checksum;
   }
 
   /** Returns how much `next` has read. */
@@ -174,8 +180,7 @@ export class SnapshotStream {
     return keyOffset + key.length + value.length;
   }
 
-  #encodeEnd(rest: Buffer): Buffer {
-    this.#checksum = crc32(rest, this.#checksum);
+  #encodeEnd(): Buffer {
     const end = Buffer.alloc(END_BYTES);
     end.writeUInt8(END_MARK, 0);
     writeCounter(new DataView(end.buffer, end.byteOffset, end.byteLength), 1, this.#pairCount);

@@ -24,9 +24,9 @@ export class SnapshotSummary {
   #hash = 0;
 
   constructor() {
-    this.#pairs = new SnapshotPairs((table, key, value, content) => {
+    this.#pairs = new SnapshotPairs((table, key, value) => {
       if (table === Table.Meta && isStateKey(key)) this.#state = Buffer.from(value);
-      if (isHashed(table, key)) this.#hash = crc32(content, this.#hash);
+      if (isHashed(table, key)) this.#hash = crc32(value, crc32(key, this.#hash));
     });
   }
 

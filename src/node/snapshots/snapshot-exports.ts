@@ -8,7 +8,6 @@
  * beyond the quota, it pauses as little as possible and may be aborted (snapshot-views.ts).
  */
 
-import { crc32 } from 'node:zlib';
 import { type PassProgress, StoreCorruption, type TableSize } from '../../../include/kvstore.ts';
 import {
   ErrorCode,
@@ -166,34 +165,33 @@ export class SnapshotExports {
         passesDone = 1;
       }
       sink.sizes(reader.sizes);
-      const totals = await sendChunks(runner, reader, sink, false);
-      if (totals === undefined) return;
+      const bytes = await sendChunks(runner, reader, sink, false);
+      if (bytes === undefined) return;
       metrics.backups.observe((clock.nowMs() - beganMs) / 1_000);
-      sink.end(totals, reader.revision);
+      sink.end({ bytes, crc32: reader.checksum() }, reader.revision);
     } finally {
       runner.end();
     }
   }
 }
 
-/** Sends all chunks once. Returns their totals, or undefined if the client has gone. */
+/** Sends all chunks once. Returns their size, or undefined if the client has gone. */
 async function sendChunks(
   runner: PassRunner,
   reader: SnapshotView,
   sink: SnapshotSink,
   isPreview: boolean,
-): Promise<SnapshotTotals | undefined> {
-  const totals = { bytes: 0, crc32: 0 };
+): Promise<number | undefined> {
+  let sentBytes = 0;
   const send = (): boolean => {
     const chunk = sink.isClosed() ? undefined : reader.next(isPreview);
     if (chunk === undefined) return false;
-    totals.bytes += chunk.length;
-    if (!isPreview) totals.crc32 = crc32(chunk, totals.crc32);
+    sentBytes += chunk.length;
     sink.chunk(chunk);
     return true;
   };
   while (await runner.step(reader.position(), send, failSnapshot));
-  return sink.isClosed() ? undefined : totals;
+  return sink.isClosed() ? undefined : sentBytes;
 }
 
 /** Fails a snapshot whose store is closed. */

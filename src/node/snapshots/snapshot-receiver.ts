@@ -83,6 +83,7 @@ export class IncomingSnapshots {
         this.#endTask = metrics.tasks.begin('snapshot-receive', () => writer.progress(sizes));
       },
       onChunk: (chunk) => this.#writerOf(stream).write(chunk),
+      checksum: () => this.#writerOf(stream).checksum(),
       onEnd: async ({ bytes }) => {
         const position = await this.#writerOf(stream)
           .finish()

@@ -70,6 +70,7 @@ export class SnapshotView {
   readonly sizes: SnapshotReader['sizes'];
   readonly position: SnapshotReader['position'];
   readonly progress: SnapshotReader['progress'];
+  readonly checksum: SnapshotReader['checksum'];
   /** Whether the file has grown since the first check and exceeds the quota. */
   isUnderPressure = false;
   isClosed = false;
@@ -94,6 +95,7 @@ export class SnapshotView {
     this.sizes = reader.sizes;
     this.position = reader.position;
     this.progress = reader.progress;
+    this.checksum = reader.checksum;
     this.#reader = reader;
     this.#limits = limits;
     this.#clock = clock;

@@ -6,7 +6,6 @@
  * called.
  */
 
-import { crc32 } from 'node:zlib';
 import type { TableSize } from '../../../include/kvstore.ts';
 import type { SnapshotMeta } from '../../../include/node.ts';
 import {
@@ -36,6 +35,8 @@ export type SnapshotReceiver = {
   readonly onSizes?: (sizes: readonly TableSize[]) => void;
   /** The receiver may retain the chunk; it is never modified. */
   readonly onChunk: (chunk: Buffer) => void | Promise<void>;
+  /** Returns the CRC-32 of all chunks, which their consumer computes for its own format anyway. */
+  readonly checksum: () => number;
   /** All chunks arrived intact. The sender gets its reply once this call has settled. */
   readonly onEnd: (totals: SnapshotTotals) => void | Promise<void>;
   /** The stream broke or was rejected. May be called while another callback is pending. */
@@ -59,7 +60,6 @@ class IncomingStream {
   readonly #receiver: SnapshotReceiver;
   #stage: Stage = Stage.Begin;
   #bytes = 0;
-  #checksum = 0;
   #maySendSizes = false;
 
   constructor(connection: Connection, receiver: SnapshotReceiver) {
@@ -80,7 +80,6 @@ class IncomingStream {
     } else if (type === FrameType.SnapshotChunk && this.#stage === Stage.Chunks) {
       const chunk = buffer.subarray(start, end);
       this.#bytes += chunk.length;
-      this.#checksum = crc32(chunk, this.#checksum);
       this.#run(() => this.#receiver.onChunk(chunk));
     } else if (type === FrameType.SnapshotEnd && this.#stage === Stage.Chunks) {
       const totals = decodeSnapshotEnd(buffer, start, end);
@@ -108,8 +107,9 @@ class IncomingStream {
     if (totals.bytes !== this.#bytes) {
       throw malformed('bytes', `${totals.bytes} declared, ${this.#bytes} received`);
     }
-    if (totals.crc32 !== this.#checksum) {
-      throw malformed('crc32', `${totals.crc32} declared, ${this.#checksum} computed`);
+    const checksum = this.#receiver.checksum();
+    if (totals.crc32 !== checksum) {
+      throw malformed('crc32', `${totals.crc32} declared, ${checksum} computed`);
     }
   }
 

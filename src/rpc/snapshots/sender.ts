@@ -7,7 +7,6 @@
  * so that a rebooted peer resets the connection instead of causing a timeout.
  */
 
-import { crc32 } from 'node:zlib';
 import type { TableSize } from '../../../include/kvstore.ts';
 import type { NodeId, SnapshotMeta } from '../../../include/node.ts';
 import {
@@ -68,6 +67,8 @@ export type SnapshotSenderOptions = {
    * Returns the next chunk, which is copied at once, or undefined at the end. Calls never overlap.
    */
   readonly nextChunk: () => Buffer | undefined | Promise<Buffer | undefined>;
+  /** Returns the CRC-32 of all chunks, which their source computes for its own format anyway. */
+  readonly checksum: () => number;
 };
 
 /**
@@ -130,13 +131,12 @@ class OutgoingStream {
   }
 
   async run(): Promise<SnapshotTotals> {
-    const { meta, sizes, nextChunk } = this.#options;
+    const { meta, sizes, nextChunk, checksum } = this.#options;
     await this.#until(() => this.#isReady);
     const { writer } = this.connection;
     writeSnapshotBegin(writer, STREAM_ID, meta);
     if (sizes !== undefined) writeSnapshotSizes(writer, STREAM_ID, sizes);
     let bytes = 0;
-    let checksum = 0;
     for (;;) {
       const chunk = await nextChunk();
       this.#check();
@@ -144,10 +144,9 @@ class OutgoingStream {
       assert(chunk.length <= CHUNK_BYTES_MAX, 'a snapshot chunk fits in one frame', chunk.length);
       writeSnapshotChunk(writer, STREAM_ID, chunk);
       bytes += chunk.length;
-      checksum = crc32(chunk, checksum);
       await this.#until(() => this.connection.queuedBytes < SNAPSHOT_QUEUED_BYTES);
     }
-    const totals = { bytes, crc32: checksum };
+    const totals = { bytes, crc32: checksum() };
     writeSnapshotEnd(writer, STREAM_ID, totals);
     await this.#awaitReply();
     return totals;

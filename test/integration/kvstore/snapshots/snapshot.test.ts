@@ -11,6 +11,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate as nextIteration } from 'node:timers/promises';
+import { crc32 } from 'node:zlib';
 import t from 'tap';
 import {
   type ByteMap,
@@ -213,6 +214,24 @@ t.test('a snapshot may be split into chunks at any byte', async (t) => {
     t.equal(target.hash(), source.hash(), `chunks of ${chunkBytes} bytes`);
   }
 });
+
+t.test(
+  'the reader and the writer report the CRC-32 of all chunks, wherever they end',
+  async (t) => {
+    const source = await openMemoryStore();
+    put(source, 'k', 'value');
+    const expected = crc32(await snapshotOf(source));
+    const reader = await source.exportSnapshot();
+    t.teardown(reader.close);
+    for (let chunkBytes = 1; chunkBytes <= 70; chunkBytes += 1) {
+      const writer = await (await openMemoryStore()).importSnapshot();
+      const next = () => reader.next(Buffer.alloc(chunkBytes));
+      for (let chunk = next(); chunk !== undefined; chunk = next()) await writer.write(chunk);
+      t.strictSame([reader.checksum(), writer.checksum()], [expected, expected], `${chunkBytes}`);
+      reader.rewind();
+    }
+  },
+);
 
 t.test('the snapshot of an empty store can be installed', async (t) => {
   const target = await openMemoryStore();

@@ -52,6 +52,7 @@ function createExports(chunkMs = 0, sizeBytes = 1_000) {
           return Buffer.alloc(1_000);
         },
         progress: () => ({ doneBytes, totalBytes: sizeBytes }),
+        checksum: () => 0,
         rewind: () => {},
         close: () => {
           state.closedCount += 1;

@@ -1,4 +1,5 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { crc32 } from 'node:zlib';
 import t, { type Test } from 'tap';
 import type { SnapshotMeta } from '../../../../include/node.ts';
 import {
@@ -58,7 +59,7 @@ async function startReceiver(
   overrides: Partial<SnapshotReceiver> = {},
 ): Promise<{ server: TestServer; received: Received }> {
   const received: Received = { metas: [], chunks: [], totals: [], failures: [] };
-  const receiver: SnapshotReceiver = {
+  const receiver: Omit<SnapshotReceiver, 'checksum'> = {
     onBegin: (meta) => void received.metas.push(meta),
     onChunk: (chunk) => void received.chunks.push(chunk),
     onEnd: (totals) => void received.totals.push(totals),
@@ -68,7 +69,14 @@ async function startReceiver(
     ...overrides,
   };
   const server = await startServer(t, {
-    onSnapshot: (connection) => receiveSnapshot(connection, receiver),
+    onSnapshot: (connection) => {
+      let checksum = 0;
+      const onChunk: SnapshotReceiver['onChunk'] = (chunk) => {
+        checksum = crc32(chunk, checksum);
+        return receiver.onChunk(chunk);
+      };
+      receiveSnapshot(connection, { ...receiver, onChunk, checksum: () => checksum });
+    },
   });
   return { server, received };
 }
@@ -85,6 +93,7 @@ function send(
   } = {},
 ): Promise<SnapshotTotals> {
   const clock = options.clock ?? new ManualClock();
+  let checksum = 0;
   return sendSnapshot(
     {
       clusterId: CLUSTER_ID,
@@ -96,7 +105,12 @@ function send(
       flushQueue: new FlushQueue(clock),
       meta: META,
       sizes: SIZES,
-      nextChunk: next,
+      nextChunk: async () => {
+        const chunk = await next();
+        if (chunk !== undefined) checksum = crc32(chunk, checksum);
+        return chunk;
+      },
+      checksum: () => checksum,
       ...(options.openStream === undefined ? {} : { openStream: options.openStream }),
     },
     options.signal,
