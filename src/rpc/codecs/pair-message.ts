@@ -4,6 +4,7 @@
  */
 
 import type { KeyValue } from '../../../include/kvstore.ts';
+import { bigBytes, highWord, lowWord, pairMessageBytes } from '../../base/pair-message-size.ts';
 import type { FrameWriter } from '../frames/writer.ts';
 
 /** Protobuf tags: the field number and the wire type, 0 for a varint and 2 for bytes. */
@@ -14,8 +15,6 @@ const MOD_REVISION = 3 << 3;
 const VERSION = 4 << 3;
 const VALUE = (5 << 3) | 2;
 const LEASE = 6 << 3;
-
-const LOW_WORD = 0xffff_ffffn;
 
 /** Encodes a key-value pair into the open frame as a protobuf `kvs` field. */
 export function putPairMessage(writer: FrameWriter, pair: KeyValue): void {
@@ -29,43 +28,6 @@ export function putPairMessage(writer: FrameWriter, pair: KeyValue): void {
   if (lease === 0n) return;
   writer.u8(LEASE);
   putBig(writer, lease);
-}
-
-/** Returns the size of a pair's KeyValue message. */
-export function pairMessageBytes(pair: KeyValue): number {
-  const { key, value, createRevision, modRevision, version, lease } = pair;
-  const counters = countBytes(createRevision) + countBytes(modRevision) + countBytes(version);
-  const leaseBytes = lease === 0n ? 0 : 1 + bigBytes(lease);
-  return sizedBytes(key) + counters + sizedBytes(value) + leaseBytes;
-}
-
-/** Returns the size of a varint, without its tag. */
-function varintBytes(value: number): number {
-  let count = 1;
-  for (let limit = 0x80; value >= limit; limit *= 0x80) count += 1;
-  return count;
-}
-
-function countBytes(value: number): number {
-  return value === 0 ? 0 : 1 + varintBytes(value);
-}
-
-function sizedBytes({ length }: Buffer): number {
-  return length === 0 ? 0 : 1 + varintBytes(length) + length;
-}
-
-function bigBytes(value: bigint): number {
-  const high = highWord(value);
-  const bits = high === 0 ? 32 - Math.clz32(lowWord(value)) : 64 - Math.clz32(high);
-  return Math.ceil(bits / 7);
-}
-
-function highWord(value: bigint): number {
-  return Number((value >> 32n) & LOW_WORD);
-}
-
-function lowWord(value: bigint): number {
-  return Number(value & LOW_WORD);
 }
 
 function putSized(writer: FrameWriter, tag: number, bytes: Buffer): void {
