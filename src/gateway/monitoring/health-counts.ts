@@ -26,8 +26,6 @@ export type HealthSnapshot = {
 
 /** Counts the results of /health, /livez and /readyz. */
 export class HealthCounts {
-  /** The latest result of /health. */
-  wasHealthy = false;
   readonly #clock: Pick<Clock, 'wallMs'>;
   #passed = 0;
   #failed = 0;
@@ -40,7 +38,6 @@ export class HealthCounts {
 
   /** Counts a result of /health. */
   count(isPassed: boolean): void {
-    this.wasHealthy = isPassed;
     if (isPassed) this.#passed += 1;
     else this.#failed += 1;
   }

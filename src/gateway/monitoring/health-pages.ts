@@ -133,8 +133,7 @@ async function handleHealth(
 ): Promise<void> {
   const query = new URLSearchParams(exchange.search);
   const isSerializable = query.get('serializable') === 'true';
-  const excluded = query.getAll('exclude');
-  const reason = await unhealthyReason(node, isSerializable, excluded, counts.wasHealthy);
+  const reason = await unhealthyReason(node, isSerializable, query.getAll('exclude'));
   counts.count(reason === '');
   const text = JSON.stringify({ health: reason === '' ? 'true' : 'false', reason });
   // As in etcd, a healthy response has no `nosniff` header.
@@ -147,16 +146,7 @@ async function unhealthyReason(
   node: NodeClient,
   isSerializable: boolean,
   excluded: readonly string[],
-  wasHealthy: boolean,
 ): Promise<string> {
-  const read = (): Promise<void> =>
-    isSerializable
-      ? probeRead(node, 'serializable', LIVE_TIMEOUT_MS)
-      : probeRead(node, 'linearizable', node.timeoutMs);
-  // On a healthy member, both requests share one round trip. Without a leader, the response would
-  // not wait for the read, so a client that polls would pile up reads.
-  const earlyRead = wasHealthy ? read() : undefined;
-  earlyRead?.catch(() => {});
   try {
     const status = await node.requestLocal({ type: FrameType.Status }, LIVE_TIMEOUT_MS);
     const names = listAlarms(status)
@@ -165,7 +155,8 @@ async function unhealthyReason(
     const alarm = names.find((name) => !excluded.includes(name));
     if (alarm !== undefined) return `ALARM ${alarm}`;
     if (status.leader === NO_NODE && !isSerializable) return 'RAFT NO LEADER';
-    await (earlyRead ?? read());
+    if (isSerializable) await probeRead(node, 'serializable', LIVE_TIMEOUT_MS);
+    else await probeRead(node, 'linearizable', node.timeoutMs);
     return '';
   } catch (error) {
     return `RANGE ERROR:${messageOf(error)}`;
