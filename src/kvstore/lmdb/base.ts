@@ -460,6 +460,7 @@ class LmdbCursor implements StoredCursor {
     const { key, value } = next.value;
     this.checksum = this.#lastChecksum();
     this.#corruptions.check(this.#table, key, value, this.checksum);
+    if (this.key !== undefined) this.#gaps.checkOrder(this.#table, this.#bounds, this.key, key);
     const isPast = isBeyond(this.#bounds, key);
     if (isPast) this.#gaps.checkStop(this.#table, this.#bounds, this.key, key);
     this.key = isPast ? undefined : key;

@@ -17,6 +17,7 @@
 
 import type { RangeOptions, Transaction } from 'lmdb';
 import type { ScanBounds, Table } from '../../../include/kvstore.ts';
+import { compareBytes } from '../map/slabs.ts';
 import type { CorruptionTracker } from './checksum.ts';
 import type { LmdbTrees } from './trees.ts';
 
@@ -55,6 +56,12 @@ export class Gaps {
     if (bound === undefined || (!reverse && first?.equals(bound))) return;
     const gap = this.#knownAround(table, bound) ?? this.#complete(table, bound, reverse, first);
     if (!isSame(first, reverse ? gap.below : gap.above)) throw this.#misplaced(table);
+  }
+
+  /** Verifies that a walk's next key follows its last one, so that it is within the first bound. */
+  checkOrder(table: Table, { reverse }: ScanBounds, last: Buffer, next: Buffer): void {
+    const order = compareBytes(next, 0, next.length, last, 0, last.length);
+    if (reverse ? order >= 0 : order <= 0) throw this.#misplaced(table);
   }
 
   /**
@@ -102,7 +109,10 @@ export class Gaps {
 
   /** Verifies the last record of a count from a key on, and the one at which the count stopped. */
   checkCount(table: Table, from: Buffer, count: number): void {
-    if (count === 0) return;
+    if (count === 0) {
+      this.keyAt(table, from, 0);
+      return;
+    }
     const [last, next] = this.#verify(
       table,
       walkOptions(from, false, this.#transaction, count - 1),

@@ -14,6 +14,7 @@ import {
   SortOrder,
   type Store,
   StoreCorruption,
+  Table,
 } from '../../../../include/kvstore.ts';
 import { ErrorCode } from '../../../../include/rpc.ts';
 import { createRandom } from '../../../../src/base/random.ts';
@@ -174,6 +175,34 @@ t.test('a range fails if a page number leads it to intact keys beyond its end', 
   const end = `${file.toString('latin1', third, third + keyOf(0).length)}a`;
   t.equal(store.range(rangeOf(keyOf(0), end)), ErrorCode.DataLoss);
   await store.close();
+});
+
+t.test('a deletion halts the store if a page number leads it back to earlier keys', async (t) => {
+  const { directory, path } = await fill(t);
+  const file = readFileSync(path);
+  const [second, , , fifth] = separatorsIn(file) as [number, number, number, number];
+  file.writeUInt32LE(file.readUInt32LE(second - NODE_HEAD_BYTES), fifth - NODE_HEAD_BYTES);
+  writeFileSync(path, file);
+  const store = await openStore(createLmdbLocation(directory));
+  const first = file.toString('latin1', fifth, fifth + keyOf(0).length);
+  const last = keyOf(Number(first.slice('key-'.length)) - 1);
+  t.throws(() => store.deleteRange(deleteOf(last, `${last}z`)), /is corrupt/);
+  t.ok(store.isHalted());
+  await store.close();
+});
+
+t.test('a count from the start fails if the first key seems to be beyond its end', async (t) => {
+  const { directory, path } = await fill(t);
+  const file = readFileSync(path);
+  const key = Buffer.from(keyOf(0));
+  for (let at = file.indexOf(key); at >= 0; at = file.indexOf(key, at + 1)) {
+    if (file.readUInt16LE(at - 2) === key.length) file[at]! ^= 0x10;
+  }
+  writeFileSync(path, file);
+  const map = await createLmdbLocation(directory).open();
+  const bounds = { from: Buffer.alloc(0), to: Buffer.from(keyOf(9)), reverse: false };
+  t.throws(() => map.count(Table.Keys, bounds), /is corrupt/);
+  await map.close();
 });
 
 t.test('a verified gap does not hide a misled search for another key within it', async (t) => {
