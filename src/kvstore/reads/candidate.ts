@@ -123,12 +123,11 @@ export function fetch(state: StoreState, candidate: Candidate): Buffer {
  */
 export function listedValue(state: StoreState, candidate: Candidate, isKept: boolean): Buffer {
   if (candidate.value !== undefined) return candidate.value;
-  const { modRevision } = candidate;
+  // A transaction's plan can be discarded, and a member that only applies entries needs no cache.
+  if (state.hasOpenEffects) return fetch(state, candidate);
   const keyRecord = recordOf(candidate);
   const cache = state.valueCache.value;
-  // The newest revision may belong to the plan of a transaction, which can be discarded.
-  const isFinal = modRevision < state.revision || !state.hasOpenEffects;
-  const id = isFinal ? cacheIdOf(modRevision, headSub(keyRecord)) : undefined;
+  const id = cacheIdOf(candidate.modRevision, headSub(keyRecord));
   const cached = id === undefined ? undefined : cache.get(id);
   if (cached !== undefined) return cached;
   copyFrom(keyRecord, keyRecord.length - REVISION_KEY_BYTES, scratchKey);

@@ -47,7 +47,7 @@ t.test('a value is cached only when it is read again', async (t) => {
   t.strictSame(recent.get(3_000_000), value);
 });
 
-t.test('a sort and a transaction list through the cache, and a get does not', async (t) => {
+t.test('a sort and a read-only transaction fill the cache, but no get or write', async (t) => {
   const store = await openStore(createMemoryLocation());
   for (const key of ['a', 'b', 'c']) applyPut(store, key, 'value');
   const addedBytes = (read: () => unknown): number => {
@@ -58,6 +58,11 @@ t.test('a sort and a transaction list through the cache, and a get does not', as
   const byValue = { sortTarget: SortTarget.Value, sortOrder: SortOrder.Ascend };
   t.equal(
     addedBytes(() => store.range(rangeOf('a'))),
+    0,
+  );
+  const write = txnOf([], [putOp('z'), rangeOp('a', 'd')]);
+  t.equal(
+    addedBytes(() => entry(store, () => store.txn(write))),
     0,
   );
   t.ok(addedBytes(() => store.range(rangeOf('a', 'b', byValue))) > 0);
