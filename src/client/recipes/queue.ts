@@ -68,11 +68,12 @@ export function createQueue(
       const first = await takeFirst(client, prefix, kvs, call);
       return (
         first ??
-        takeInTurn(client, `items ${prefix.toString('latin1')}`, signal, async () => {
+        takeInTurn(client, `items ${prefix.toString('latin1')}`, signal, async (turn) => {
           for (;;) {
             const front = await persist(client, signal, () =>
               readFront(client, prefix, { signal }),
             );
+            turn.share(front.kvs.length);
             const item = await takeFirst(client, prefix, front.kvs, call);
             if (item !== undefined) return item;
             const puts = { prefix: true, startRevision: front.revision + 1, noDelete: true };

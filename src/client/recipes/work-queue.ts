@@ -38,7 +38,7 @@ import { jobKeys } from './job-keys.ts';
 import { work } from './job-worker.ts';
 import { enqueue, readFront } from './queue.ts';
 import { rangeResultAt } from './txn-results.ts';
-import { takeInTurn } from './waiting-takers.ts';
+import { type Turn, takeInTurn } from './waiting-takers.ts';
 import { watchEvents } from './watch-events.ts';
 
 /** Available jobs that a worker tries to claim, in order, before it reads the queue again. */
@@ -93,17 +93,16 @@ export function createWorkQueue<T, Input>(
 }
 
 function take<T>(queue: Queue<T>, signal: AbortSignal | undefined): Promise<Delivery<T>> {
-  const attempt = async (onClaimed?: () => void): Promise<Delivery<T> | number> => {
+  const attempt = async (turn?: Turn): Promise<Delivery<T> | number> => {
     await unlessAborted(signal, queue.undoing);
-    return await tryTake(queue, { signal }, onClaimed);
+    return await tryTake(queue, { signal }, turn);
   };
   return persist(queue.client, signal, async () => {
     const first = await attempt();
     if (typeof first !== 'number') return first;
-    return await takeInTurn(queue.client, `jobs ${queue.name}`, signal, async (endTurn) => {
+    return await takeInTurn(queue.client, `jobs ${queue.name}`, signal, async (turn) => {
       for (;;) {
-        // The turn ends with the claim, because the user's schema may take long to validate a job.
-        const found = await attempt(endTurn);
+        const found = await attempt(turn);
         if (typeof found !== 'number') return found;
         await awaitAvailable(queue, found, signal);
       }
@@ -115,12 +114,13 @@ function take<T>(queue: Queue<T>, signal: AbortSignal | undefined): Promise<Deli
 async function tryTake<T>(
   queue: Queue<T>,
   call: CallOptions,
-  onClaimed?: () => void,
+  turn?: Turn,
 ): Promise<Delivery<T> | number> {
   for (;;) {
     const { ids, revision } = await findAvailable(queue, call);
     if (ids.length === 0) return revision;
-    const delivery = await deliverFirst(queue, ids, call, onClaimed);
+    turn?.share(ids.length);
+    const delivery = await deliverFirst(queue, ids, call, turn);
     if (delivery !== undefined) return delivery;
   }
 }
@@ -149,7 +149,7 @@ async function deliverFirst<T>(
   queue: Queue<T>,
   ids: readonly string[],
   call: CallOptions,
-  onClaimed: (() => void) | undefined,
+  turn: Turn | undefined,
 ): Promise<Delivery<T> | undefined> {
   const { client, name, ttlSeconds } = queue;
   const lease = await client.holdLease(ttlSeconds, call);
@@ -159,7 +159,8 @@ async function deliverFirst<T>(
     try {
       const claim = await tryClaim(candidate, call);
       if (claim === undefined) continue;
-      onClaimed?.();
+      // The user's schema may take long to validate the job.
+      turn?.end();
       const delivery = await admit(queue, claim, call);
       if (delivery !== undefined) return delivery;
       break;

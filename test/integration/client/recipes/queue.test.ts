@@ -134,3 +134,27 @@ t.test('an item wakes one of the takers that wait on a client, in order of arriv
   t.ok(readCount <= 3 * count, `${readCount} reads`);
   t.ok(watchCount <= count, `${watchCount} watches`);
 });
+
+t.test('the takers that wait on a client take a burst of items at the same time', async (t) => {
+  const client = makeClient();
+  const count = 4;
+  let [readCount, takingCount] = [0, 0];
+  let adding: Promise<unknown> | undefined;
+  const gated: Client = {
+    ...client,
+    range: async (key, options) => {
+      await adding;
+      return client.range(key, options).finally(() => (readCount += 1));
+    },
+    txn: async (transaction, options) => {
+      takingCount += 1;
+      await until(() => takingCount >= count);
+      return client.txn(transaction, options);
+    },
+  };
+  const takes = Array.from({ length: count }, () => createQueue(gated, 'burst').take());
+  await until(() => readCount === count + 1);
+  adding = Promise.all(takes.map((_, slot) => createQueue(client, 'burst').add(String(slot))));
+  const values = (await Promise.all(takes)).map(({ value }) => String(value));
+  t.strictSame(values.sort(), ['0', '1', '2', '3']);
+});

@@ -126,6 +126,32 @@ t.test('a job wakes one of the takers that wait on a client', async (t) => {
   t.ok(searchCount <= 4 * count, `${searchCount} searches`);
 });
 
+t.test('the takers that wait on a client claim a burst of jobs at the same time', async (t) => {
+  const count = 4;
+  let [searchCount, claimingCount] = [0, 0];
+  let adding: Promise<unknown> | undefined;
+  const gated: Client = {
+    ...client,
+    range: async (key, options) => {
+      await adding;
+      return client.range(key, options).finally(() => (searchCount += 1));
+    },
+    holdLease: async (ttlSeconds, options) => {
+      claimingCount += 1;
+      await until(() => claimingCount >= count);
+      return client.holdLease(ttlSeconds, options);
+    },
+  };
+  const takes = Array.from({ length: count }, () =>
+    createWorkQueue<number, never>(gated, 'burst', PATIENT).take(),
+  );
+  await until(() => searchCount === count + 1);
+  adding = Promise.all(takes.map((_, value) => client.workQueue('burst').add(value)));
+  const jobs = await Promise.all(takes);
+  t.strictSame(jobs.map(({ value }) => value).sort(), [0, 1, 2, 3]);
+  for (const job of jobs) await job.ack();
+});
+
 t.test('a job whose validation is slow does not delay the next waiting taker', async (t) => {
   let searchCount = 0;
   const counting: Client = {
