@@ -188,7 +188,7 @@ export const CATCH_UP_STEP_BYTES_MAX = 1024 * 1024;
 export const CATCH_UP_COHORTS_MAX = 8;
 
 /**
- * Milliseconds for which a range watch that has just missed a catch-up waits, so that further
+ * Milliseconds for which a lagging range watch waits if a catch-up has passed it, so that further
  * watches can share the next one (etcd: up to 100 for every lagging watch).
  */
 export const CATCH_UP_GATHER_MS = 50;

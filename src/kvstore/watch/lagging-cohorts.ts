@@ -5,7 +5,7 @@
  * Each catch-up step reads history once for a whole cohort, so three rules keep the cohorts few:
  * - A lagging watch joins a cohort that is not far behind it.
  * - A cohort that overtakes another merges with it.
- * - A new cohort that would read again what a running one has just read waits for further watches.
+ * - A new cohort that would read again what a running one has read waits for further watches.
  *   After a failover, etcd's client resumes its watches one by one, each after the last one's
  *   response. Otherwise each of them would start a pass, whose steps delay the next response.
  */
