@@ -72,14 +72,14 @@ const STEPS: readonly Step[] = [
   { label: 'hash', target: '3 reads', run: (member) => member.etcdctl('endpoint', 'hashkv') },
   {
     label: 'etcdctl snapshot save',
-    target: '5 reads',
+    target: '4 reads',
     before: async (member) => mkdirSync(snapshotsOf(member)),
     run: (member) => member.etcdctl('snapshot', 'save', join(snapshotsOf(member), 'snapshot')),
     after: (member) => rmSync(snapshotsOf(member), { recursive: true }),
   },
   {
     label: 'new member',
-    target: '5 reads',
+    target: '4 reads',
     run: (member) => member.addLearner(),
     after: (member) => member.removeLearner(),
   },
@@ -90,7 +90,7 @@ const STEPS: readonly Step[] = [
       pods.writePods(client, pods.podsShuffled(keyCount, 2).subarray(0, keyCount * STALE_SHARE)),
     run: (member) => member.compact(),
   },
-  { label: 'defragmentation', target: '5 reads', run: (member) => member.etcdctl('defrag') },
+  { label: 'defragmentation', target: '4 reads', run: (member) => member.etcdctl('defrag') },
 ];
 
 const START = 'start with a cold cache';
