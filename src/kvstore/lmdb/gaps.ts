@@ -60,7 +60,7 @@ export class Gaps {
 
   /** Verifies that a walk's next key follows its last one, so that it is within the first bound. */
   checkOrder(table: Table, { reverse }: ScanBounds, last: Buffer, next: Buffer): void {
-    const order = compareBytes(next, 0, next.length, last, 0, last.length);
+    const order = compareKeys(next, last);
     if (reverse ? order >= 0 : order <= 0) throw this.#misplaced(table);
   }
 
@@ -188,7 +188,12 @@ export function walkOptions(
 
 /** Returns whether a walk has left its bounds at a key. */
 export function isBeyond({ from, to, reverse }: ScanBounds, key: Buffer): boolean {
-  return reverse ? key.compare(from) < 0 : to !== undefined && key.compare(to) >= 0;
+  return reverse ? compareKeys(key, from) < 0 : to !== undefined && compareKeys(key, to) >= 0;
+}
+
+/** Compares by a loop, because a walk does so for each key, and a native call costs more. */
+function compareKeys(a: Buffer, b: Buffer): number {
+  return compareBytes(a, 0, a.length, b, 0, b.length);
 }
 
 function isSame(a: Buffer | undefined, b: Buffer | undefined): boolean {
