@@ -339,6 +339,7 @@ class View implements ByteMapSnapshot {
         const shared = tree.getBinaryFast(key, this.#options);
         if (shared === undefined) throw this.#corruptions.corruption('a listed key has no value');
         const value = this.#checkedValue(table, key, shared);
+        if (last !== undefined) this.#gaps.checkOrder(table, bounds, last, key);
         if (isBeyond(bounds, key)) return this.#gaps.checkStop(table, bounds, last, key);
         if (!visit(key, value)) return;
         last = key;

@@ -177,14 +177,30 @@ t.test('a range fails if a page number leads it to intact keys beyond its end', 
   await store.close();
 });
 
-t.test('a deletion halts the store if a page number leads it back to earlier keys', async (t) => {
-  const { directory, path } = await fill(t);
+/** Points the fifth page's number at the second page. Returns the first key that this hides. */
+function repeatEarlierPage(path: string): string {
   const file = readFileSync(path);
   const [second, , , fifth] = separatorsIn(file) as [number, number, number, number];
   file.writeUInt32LE(file.readUInt32LE(second - NODE_HEAD_BYTES), fifth - NODE_HEAD_BYTES);
   writeFileSync(path, file);
+  return file.toString('latin1', fifth, fifth + keyOf(0).length);
+}
+
+t.test("a snapshot's scan fails if a page number leads it back to earlier keys", async (t) => {
+  const { directory, path } = await fill(t);
+  repeatEarlierPage(path);
+  const map = await createLmdbLocation(directory).open();
+  const snapshot = await map.snapshot();
+  const bounds = { from: Buffer.alloc(0), to: undefined, reverse: false };
+  t.throws(() => snapshot.scan(Table.Keys, bounds, () => true), /is corrupt/);
+  snapshot.close();
+  await map.close();
+});
+
+t.test('a deletion halts the store if a page number leads it back to earlier keys', async (t) => {
+  const { directory, path } = await fill(t);
+  const first = repeatEarlierPage(path);
   const store = await openStore(createLmdbLocation(directory));
-  const first = file.toString('latin1', fifth, fifth + keyOf(0).length);
   const last = keyOf(Number(first.slice('key-'.length)) - 1);
   t.throws(() => store.deleteRange(deleteOf(last, `${last}z`)), /is corrupt/);
   t.ok(store.isHalted());
