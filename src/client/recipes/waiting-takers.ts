@@ -2,6 +2,7 @@
  * Lets the takers that wait for one queue through one client take turns, in order of arrival. Only
  * the first one watches the queue, so an item wakes one taker per client instead of all of them.
  * A taker that finds several items wakes as many takers, so a burst is taken concurrently.
+ * Those no longer wait for their turn, so each watches the queue if another client was faster.
  * The order is not stored in the cluster, and other clients compete with the first taker as usual.
  */
 
