@@ -26,13 +26,7 @@ export type LoginMethod = (typeof LoginMethod)[keyof typeof LoginMethod];
  * Authenticates a connection for all following requests. On a gateway's connection, it only
  * verifies the credentials and returns the user; the connection keeps the gateway's identity.
  */
-export type LoginRequest = LoginCredentials & {
-  /** Store the requested token even if it is a JWT, so that it can be revoked. Since 0.10. */
-  readonly isRevocable?: true;
-};
-
-/** What a login presents. */
-export type LoginCredentials =
+export type LoginRequest =
   | {
       readonly method: typeof LoginMethod.Password;
       readonly user: string;

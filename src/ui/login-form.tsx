@@ -1,7 +1,7 @@
 /** Logs in and out, and follows the logins and logouts of other tabs. */
 
 import { ActionButton, ActionForm } from './action-controls.tsx';
-import { ApiError, sendRequest } from './api-client.ts';
+import { ApiError, callGateway, sendRequest } from './api-client.ts';
 import { ErrorAlert } from './error-alert.tsx';
 import { showName } from './key-text.ts';
 import { isLoginRequired, readLogin, user, userOf, writeLogin } from './login.ts';
@@ -41,11 +41,7 @@ function reload(): void {
 
 async function logIn({ name = '', password = '' }: Record<string, string>): Promise<void> {
   try {
-    const response = await sendRequest('v3/auth/authenticate', 'POST', {
-      body: JSON.stringify({ name, password }),
-      headers: { 'kvorum-revocable': 'true' },
-    });
-    const { token } = (await response.json()) as { token: string };
+    const { token } = await callGateway<{ token: string }>('auth/authenticate', { name, password });
     await sendRequest('session', 'PUT', { headers: { authorization: token } });
   } catch (cause) {
     if (!(cause instanceof ApiError && cause.reason.includes('is not enabled'))) throw cause;

@@ -5,35 +5,32 @@ import { createCluster } from '../support/cluster/processes.ts';
 import { freePorts } from '../support/free-ports.ts';
 import { clientOf, enableAuth, PASSWORD } from '../support/node/admit/auth-fixture.ts';
 import { PREVIOUS } from '../support/released/releases.ts';
-import { jwtFlag, putWith } from '../support/ui/tokens.ts';
+import { putWith } from '../support/ui/tokens.ts';
 import { needsHistory, unpackRelease } from '../support/upgrade/releases.ts';
 
 t.setTimeout(300_000);
 
-for (const isJwt of [false, true]) {
-  await t.test(`a logout ends a ${isJwt ? 'JWT' : 'token'}`, needsHistory(), async (t) => {
-    const { program } = await unpackRelease(PREVIOUS);
-    const ports = await freePorts(3);
-    const attributes = Object.fromEntries(ports.map((port, id) => [id, `client=${port}`]));
-    const cluster = await createCluster(t, { attributes, flags: isJwt ? [jwtFlag(t)] : [] });
-    await Promise.all([0, 1, 2].map((id) => cluster.start(id, [], {}, program)));
-    const { nodeId: leader } = await cluster.leader();
-    await enableAuth(t, cluster.endpoints);
-    const id = (leader + 1) % 3;
-    await cluster.stop(id);
-    await (await cluster.start(id)).logged('gateway started');
-    const [old = '', upgraded = ''] = [leader, id].map((each) => `127.0.0.1:${ports[each]}`);
-    const body = JSON.stringify({ name: 'root', password: PASSWORD });
-    // A linearizable read waits until the member follows the leader again.
-    await clientOf(t, [cluster.endpoints[id]], { user: 'root', password: PASSWORD }).get('a');
+await t.test('a logout ends a token on members of both releases', needsHistory(), async (t) => {
+  const { program } = await unpackRelease(PREVIOUS);
+  const ports = await freePorts(3);
+  const attributes = Object.fromEntries(ports.map((port, id) => [id, `client=${port}`]));
+  const cluster = await createCluster(t, { attributes });
+  await Promise.all([0, 1, 2].map((id) => cluster.start(id, [], {}, program)));
+  const { nodeId: leader } = await cluster.leader();
+  await enableAuth(t, cluster.endpoints);
+  const id = (leader + 1) % 3;
+  await cluster.stop(id);
+  await (await cluster.start(id)).logged('gateway started');
+  const [old = '', upgraded = ''] = [leader, id].map((each) => `127.0.0.1:${ports[each]}`);
+  const body = JSON.stringify({ name: 'root', password: PASSWORD });
+  // A linearizable read waits until the member follows the leader again.
+  await clientOf(t, [cluster.endpoints[id]], { user: 'root', password: PASSWORD }).get('a');
 
-    const login = { method: 'POST', body, headers: { 'kvorum-revocable': 'true' } };
-    const response = await fetch(`http://${upgraded}/ui/v3/auth/authenticate`, login);
-    const { token } = await response.json();
-    for (const endpoint of [old, upgraded]) t.equal(await putWith(token, endpoint), 200);
-    const logout = { method: 'PUT', headers: { cookie: `kvorum=${token}` } };
-    t.equal((await fetch(`http://${upgraded}/ui/session`, logout)).status, 204);
-    t.equal(await putWith(token, upgraded), 401);
-    if (!isJwt) t.equal(await putWith(token, old), 401);
-  });
-}
+  const login = { method: 'POST', body };
+  const response = await fetch(`http://${upgraded}/ui/v3/auth/authenticate`, login);
+  const { token } = await response.json();
+  for (const endpoint of [old, upgraded]) t.equal(await putWith(token, endpoint), 200);
+  const logout = { method: 'PUT', headers: { cookie: `kvorum=${token}` } };
+  t.equal((await fetch(`http://${upgraded}/ui/session`, logout)).status, 204);
+  for (const endpoint of [old, upgraded]) t.equal(await putWith(token, endpoint), 401);
+});

@@ -3,7 +3,8 @@
  * obtains that token with Authenticate, like any client.
  *
  * The token that the cookie held until then is revoked on all members. The status is 204 if it is
- * no longer valid, and 202 if it may be: without a quorum, the browser can only forget it.
+ * no longer valid, and 202 if it may be: the browser can only forget a JWT, and any token
+ * while there is no quorum.
  */
 
 import { AuthAction, CLUSTER } from '../../../include/kvstore.ts';
@@ -51,7 +52,7 @@ async function revoke(node: NodeClient, token: string): Promise<boolean> {
     // Only a valid token may cause a log entry.
     await verify();
     await node.request({ type: FrameType.Auth, body }, { principal: CLUSTER }, REQUEST_TIMEOUT_MS);
-    // A JWT that was issued without a leader is not stored, and stays valid.
+    // A JWT is not stored, and stays valid.
     await verify();
     return false;
   } catch (error) {

@@ -138,13 +138,10 @@ function addStatus(methods: Methods, node: NodeClient, gate: StartGate): void {
 async function logIn(
   node: NodeClient,
   { name: user, password }: AuthenticateRequest,
-  call: Call<AuthenticateResponse>,
+  { origin, pendingRequests }: Call<AuthenticateResponse>,
 ): Promise<AuthenticateResponse> {
-  const { origin, pendingRequests } = call;
-  // The web UI asks for a token that it can revoke at logout.
-  const mode = call.metadata('kvorum-revocable') === 'true' && ({ isRevocable: true } as const);
   const method = LoginMethod.Password;
-  const body = { method, user, password, origin, wantsToken: true, ...mode };
+  const body = { method, user, password, origin, wantsToken: true };
   const caller = { principal: undefined, pendingRequests };
   const reply = await node.request({ type: FrameType.Login, body }, caller, LOGIN_TIMEOUT_MS);
   return { header: node.header(reply), token: reply.token };

@@ -8,7 +8,7 @@
 
 import { randomBytes, timingSafeEqual } from 'node:crypto';
 import { AuthAction, CLUSTER, type Identity, type Principal } from '../../../include/kvstore.ts';
-import { NO_NODE, Role } from '../../../include/node.ts';
+import { Role } from '../../../include/node.ts';
 import {
   ErrorCode,
   type ForwardedPrincipal,
@@ -160,11 +160,7 @@ export class Authenticator {
   resolveToken(token: string, then: OnAuthenticated, reject: (code: ErrorCode) => void): void {
     if (token.length > TOKEN_BYTES_MAX) return reject(ErrorCode.InvalidAuthToken);
     const { jwt } = this.#options;
-    if (jwt === undefined) this.#resolveStored(token, then, reject);
-    else this.#resolveJwt(jwt, token, then, reject);
-  }
-
-  #resolveStored(token: string, then: OnAuthenticated, reject: (code: ErrorCode) => void): void {
+    if (jwt !== undefined) return this.#resolveJwt(jwt, token, then, reject);
     const digest = digestOf(token);
     const isValid = (): boolean => this.#ownerOf(digest) !== undefined;
     const found = this.#ownerOf(digest);
@@ -183,15 +179,15 @@ export class Authenticator {
     reject: (code: ErrorCode) => void,
   ): void {
     const { clock } = this.#member.options;
-    const checkUser = (proof: VerifiedToken, isStored = (): boolean => true): void => {
-      const rejection = this.#member.store.auth.checkUser(proof.identity);
-      if (rejection !== 0) reject(rejection);
-      else then(proof.identity, () => jwt.isValid(proof, clock.wallMs()) && isStored());
-    };
     const settle = (proof: VerifiedToken | undefined): void => {
-      if (proof === undefined) reject(ErrorCode.InvalidAuthToken);
-      else if (!proof.isRevocable) checkUser(proof);
-      else this.#resolveStored(token, (_, isStored) => checkUser(proof, isStored), reject);
+      const { auth } = this.#member.store;
+      const rejection = proof && auth.checkUser(proof.identity);
+      if (proof !== undefined && rejection === 0) {
+        then(proof.identity, () => jwt.isValid(proof, clock.wallMs()));
+      } else if (rejection === ErrorCode.PermissionDenied) {
+        // The user was deleted. As in etcd, the error makes a client log in again.
+        reject(ErrorCode.AuthOldRevision);
+      } else reject(rejection || ErrorCode.InvalidAuthToken);
       this.#member.schedulePump();
     };
     const known = jwt.cached(token, clock.wallMs());
@@ -226,42 +222,30 @@ export class Authenticator {
     const identity = { user, authRevision, isVouchedFor: false };
     const end = (rejection: ErrorCode | 0): void => {
       if (rejection !== 0) responder.reject(id, rejection, undefined);
-      else if (wantsToken) this.#grantToken(responder, id, identity, login.isRevocable === true);
+      else if (wantsToken) this.#grantToken(responder, id, identity);
       else this.#completeLogin(responder, id, identity);
     };
     const origin = responder.isGateway ? login.origin : responder.origin;
     this.#logins.check({ user, password, origin }, (then) => this.#catchUp(then), end);
   }
 
-  #grantToken(
-    responder: ClientResponder,
-    id: number,
-    identity: Identity,
-    isRevocable: boolean,
-  ): void {
-    const { jwt } = this.#options;
-    const random = randomBytes(TOKEN_RANDOM_BYTES).toString('base64url');
-    if (jwt === undefined) return this.#storeToken(responder, id, identity, random);
-    // Without a leader nothing can be stored, and an operator needs to log in all the more.
-    const isStored = isRevocable && this.#member.raft.leader !== NO_NODE;
-    const nowMs = this.#member.options.clock.wallMs();
-    void jwt.sign(identity, nowMs, isStored ? random : undefined).then((token = '') => {
-      const { user, authRevision } = identity;
-      if (token === '') responder.reject(id, ErrorCode.InvalidAuthManagement, undefined);
-      else if (!isStored)
-        this.#respond(responder, id, { user, authRevision, token, secret: NO_SECRET });
-      else if (!this.#member.isStopped) this.#storeToken(responder, id, identity, token);
-      this.#member.schedulePump();
-    });
-  }
-
   /**
-   * Stores a token, which is valid on every member once its entry is applied. A follower forwards
-   * the grant, or redirects the client, only after it has verified the password.
+   * Issues a token. A stored token is valid on every member once its entry is applied. A follower
+   * forwards the grant, or redirects the client, only after it has verified the password.
    */
-  #storeToken(responder: ClientResponder, id: number, identity: Identity, token: string): void {
+  #grantToken(responder: ClientResponder, id: number, identity: Identity): void {
+    const { jwt } = this.#options;
+    if (jwt !== undefined) {
+      void jwt.sign(identity, this.#member.options.clock.wallMs()).then((token = '') => {
+        const { user, authRevision } = identity;
+        if (token === '') responder.reject(id, ErrorCode.InvalidAuthManagement, undefined);
+        else this.#respond(responder, id, { user, authRevision, token, secret: NO_SECRET });
+      });
+      return;
+    }
     const { raft } = this.#member;
     const { proposer } = this.#member.writes;
+    const token = randomBytes(TOKEN_RANDOM_BYTES).toString('base64url');
     const { user, authRevision } = identity;
     const digest = digestOf(token);
     const body = { action: AuthAction.TokenGrant, user, authRevision, digest } as const;

@@ -3,9 +3,6 @@
  * `revision` (the auth revision at login) and `exp`. Nothing is stored. A password change
  * invalidates the user's tokens, as it does the user's connections.
  *
- * The exception is a revocable token, for the web UI. It has the further claim `kvorum_id`, and is
- * valid only while the store has its digest. Members before 0.10 ignore that claim.
- *
  * Keys are reloaded when their files change, like certificates (src/tls/credentials.ts). A new key
  * invalidates the tokens signed with the old one.
  *
@@ -61,8 +58,6 @@ export type JwtSettings = {
 export type VerifiedToken = {
   readonly identity: Identity;
   readonly expiresAtMs: number;
-  /** True if the token must also be in the store. */
-  readonly isRevocable: boolean;
   /** The key that verified the token. */
   readonly key: KeyObject;
 };
@@ -98,16 +93,13 @@ export class Jwt {
     });
   }
 
-  /**
-   * Returns a signed token, or undefined if there is no signing key.
-   * @param id a unique text, which makes the token revocable
-   */
-  async sign(identity: Identity, wallMs: number, id?: string): Promise<string | undefined> {
+  /** Returns a signed token, or undefined if there is no signing key. */
+  async sign(identity: Identity, wallMs: number): Promise<string | undefined> {
     const { signing } = this.#keys;
     if (signing === undefined) return undefined;
     const { SignJWT } = await import('jose');
     const { signMethod, ttlMs } = this.#settings;
-    return new SignJWT({ username: identity.user, revision: identity.authRevision, kvorum_id: id })
+    return new SignJWT({ username: identity.user, revision: identity.authRevision })
       .setProtectedHeader({ alg: signMethod, typ: 'JWT' })
       .setExpirationTime(Math.floor((wallMs + ttlMs) / 1_000))
       .sign(signing);
@@ -133,15 +125,10 @@ export class Jwt {
     const algorithms = [this.#settings.signMethod];
     const options = { algorithms, currentDate: new Date(wallMs), requiredClaims: ['exp'] };
     const found = await jwtVerify(token, key, options).catch(() => undefined);
-    const { username, revision, exp = 0, kvorum_id } = found?.payload ?? {};
+    const { username, revision, exp = 0 } = found?.payload ?? {};
     if (typeof username !== 'string' || !Number.isSafeInteger(revision)) return undefined;
     const identity = { user: username, authRevision: Number(revision), isVouchedFor: false };
-    const verified = {
-      identity,
-      expiresAtMs: exp * 1_000,
-      isRevocable: kvorum_id !== undefined,
-      key,
-    };
+    const verified = { identity, expiresAtMs: exp * 1_000, key };
     this.#verified.set(token, verified);
     if (this.#verified.size > VERIFIED_MAX) {
       const [oldest] = this.#verified.keys();

@@ -11,7 +11,6 @@ import {
   type AsRequest,
   type ForwardedPrincipal,
   FrameType,
-  type LoginCredentials,
   LoginMethod,
   type LoginRequest,
 } from '../../../include/rpc.ts';
@@ -41,7 +40,7 @@ const ORIGIN = f.longText(
   "From a gateway, its client's address, so that failed logins throttle only that client",
 );
 
-const CREDENTIALS = f.variant<LoginCredentials, 'method'>('method', {
+export const LOGIN = f.variant<LoginRequest, 'method'>('method', {
   [LoginMethod.Password]: [
     'Password',
     {
@@ -61,15 +60,6 @@ const CREDENTIALS = f.variant<LoginCredentials, 'method'>('method', {
     { address: f.longText('address', 'The host of its peer address'), port: f.u16('port') },
   ],
 });
-
-export const LOGIN: f.Field<LoginRequest> = f.join(
-  CREDENTIALS,
-  f.trailingFlags<'isRevocable'>(
-    ['isRevocable'],
-    'modes',
-    'Absent if 0. 1: store the token even if it is a JWT',
-  ),
-);
 
 export const LOGIN_REPLY = f.record({
   authRevision: f.u64('auth revision', 'The revision at which the credentials were verified'),

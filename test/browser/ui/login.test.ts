@@ -24,49 +24,57 @@ async function tokenOf(page: Page): Promise<string> {
   return (await page.context().cookies()).find(({ name }) => name === 'kvorum')?.value ?? '';
 }
 
-for (const [kind, flags] of [
-  ['a stored token', COST],
-  ['a JWT', [...COST, jwtFlag(t)]],
-] as const) {
-  await t.test(`a logout ends ${kind} on every member, and locks every tab`, async (t) => {
-    const { cluster, clientEndpoints } = await startGateways(t, 3, flags);
-    const root = await enableAuth(t, cluster.endpoints);
-    await root.put('app/a', 'secret');
-    const follower = ((await root.status()).leader + 1) % 3;
-    const others = [0, 1, 2].filter((id) => id !== follower);
-    const page = await openPage(t, browser, `http://${clientEndpoints[follower]}/ui/#keys`);
-    await logIn(page, 'root');
-    // Cookies ignore the port, so a tab of another member on this host has the same login.
-    const folder = `http://${clientEndpoints[others[0]]}/ui/#keys?prefix=app/`;
-    const second = await openTab(t, page.context(), folder);
-    await button(second, 'Watch').click();
-    await root.put('app/a', 'live');
-    await second.getByText('live', { exact: true }).waitFor();
-    const token = await tokenOf(page);
-    t.equal(token.includes('.'), kind === 'a JWT');
-    for (const endpoint of clientEndpoints) t.equal(await putWith(token, endpoint), 200);
+await t.test('a logout ends a stored token on every member, and locks every tab', async (t) => {
+  const { cluster, clientEndpoints } = await startGateways(t, 3, COST);
+  const root = await enableAuth(t, cluster.endpoints);
+  await root.put('app/a', 'secret');
+  const follower = ((await root.status()).leader + 1) % 3;
+  const others = [0, 1, 2].filter((id) => id !== follower);
+  const page = await openPage(t, browser, `http://${clientEndpoints[follower]}/ui/#keys`);
+  await logIn(page, 'root');
+  // Cookies ignore the port, so a tab of another member on this host has the same login.
+  const folder = `http://${clientEndpoints[others[0]]}/ui/#keys?prefix=app/`;
+  const second = await openTab(t, page.context(), folder);
+  await button(second, 'Watch').click();
+  await root.put('app/a', 'live');
+  await second.getByText('live', { exact: true }).waitFor();
+  const token = await tokenOf(page);
+  for (const endpoint of clientEndpoints) t.equal(await putWith(token, endpoint), 200);
 
-    await button(page, 'Log out (root)').click();
-    for (const tab of [page, second]) await button(tab, 'Log in').waitFor();
-    t.notMatch(await second.content(), 'app/a');
-    t.equal(await page.getByRole('alert').count(), 0);
-    for (const endpoint of clientEndpoints) t.equal(await putWith(token, endpoint), 401);
+  await button(page, 'Log out (root)').click();
+  for (const tab of [page, second]) await button(tab, 'Log in').waitFor();
+  t.notMatch(await second.content(), 'app/a');
+  t.equal(await page.getByRole('alert').count(), 0);
+  for (const endpoint of clientEndpoints) t.equal(await putWith(token, endpoint), 401);
 
-    await logIn(page, 'root');
-    await second.getByText('One key.').waitFor();
-    t.equal(await putWith(token, clientEndpoints[follower]), 401, 'a login does not revive it');
+  await logIn(page, 'root');
+  await second.getByText('One key.').waitFor();
+  t.equal(await putWith(token, clientEndpoints[follower]), 401, 'a login does not revive it');
 
-    await Promise.all(others.map((id) => cluster.kill(id)));
-    await page.getByText('The node has no leader').waitFor();
-    await button(page, 'Log out (root)').click();
-    await page.getByText('the cluster could not revoke the token').waitFor();
-    t.equal(await tokenOf(page), '');
-    if (kind !== 'a JWT') return;
-    await page.getByRole('link', { name: 'Overview' }).click();
-    await logIn(page, 'root');
-    await page.getByRole('heading', { name: /^No quorum/ }).waitFor();
-  });
-}
+  await Promise.all(others.map((id) => cluster.kill(id)));
+  await page.getByText('The node has no leader').waitFor();
+  await button(page, 'Log out (root)').click();
+  await page.getByText('the cluster could not revoke the token').waitFor();
+  t.equal(await tokenOf(page), '');
+});
+
+await t.test('a JWT needs no quorum, and a logout says that it stays valid', async (t) => {
+  const { cluster, clientEndpoints } = await startGateways(t, 3, [...COST, jwtFlag(t)]);
+  const root = await enableAuth(t, cluster.endpoints);
+  const { leader } = await root.status();
+  const page = await openPage(t, browser, `http://${clientEndpoints[leader]}/ui/`);
+  await logIn(page, 'root');
+  await page.getByText('The cluster is healthy.').waitFor();
+  const token = await tokenOf(page);
+  await button(page, 'Log out (root)').click();
+  await page.getByText('the cluster could not revoke the token').waitFor();
+  t.equal(await tokenOf(page), '');
+  t.equal(await putWith(token, clientEndpoints[leader]), 200);
+
+  await Promise.all([0, 1, 2].filter((id) => id !== leader).map((id) => cluster.kill(id)));
+  await logIn(page, 'root');
+  await page.getByRole('heading', { name: /^No quorum/ }).waitFor();
+});
 
 await t.test('one node', async (t) => {
   const { cluster, clientEndpoints } = await startGateways(t, 1, COST);

@@ -90,7 +90,6 @@ export function drawLogin(random: Random): LoginRequest {
       password: drawText(random),
       origin: drawText(random),
       wantsToken: drawFlag(random),
-      ...(drawFlag(random) && { isRevocable: true }),
     },
     { method: LoginMethod.Token, token: drawText(random) },
     { method: LoginMethod.Gateway, secret: drawBytes(random) },
