@@ -97,9 +97,6 @@ export function isReadTxn(txn: TxnRequest): boolean {
 /** Returns true if a write keeps its order. */
 export function isOrdered(write: Command | undefined): write is Command {
   if (write === undefined) return false;
-  // A compaction may take minutes. The other two must get through while writes are rejected.
-  const { type } = write;
-  return (
-    type !== FrameType.Compact && type !== FrameType.LeaseRevoke && type !== FrameType.QuotaChange
-  );
+  // A compaction may take minutes, and a new limit must get through while writes are rejected.
+  return write.type !== FrameType.Compact && write.type !== FrameType.QuotaChange;
 }

@@ -83,7 +83,7 @@ t.test('a new leader accepts no write ahead of one that it has redirected', asyn
   await moveLeader(1);
   t.equal(await write(2), ErrorCode.NoLeader);
   const revoke = { type: FrameType.LeaseRevoke, body: { id: 7n } } as const;
-  t.equal(await write(3, 0, revoke), ErrorCode.LeaseNotFound, 'a revocation has no order');
+  t.equal(await write(3, 0, revoke), ErrorCode.NoLeader, "a lock's release would pass the writes");
   t.equal(await write(4), ErrorCode.NoLeader);
   t.strictSame([await write(1), await write(2), await write(4)], [APPLIED, APPLIED, APPLIED]);
 });

@@ -196,21 +196,18 @@ for (const [name, first, second, waits] of PAIRS) {
   });
 }
 
-t.test(
-  'no other key passes a burst to one key, but a revocation or a new limit does',
-  async (t) => {
-    const { client, sent } = await stalled(t);
-    void Promise.allSettled([
-      putAll(client, numbers(5), 'a'),
-      client.put('b', ''),
-      client.revokeLease(5n),
-      client.deleteRateLimit({ prefix: 'a' }),
-    ]);
-    const { Put, LeaseRevoke, QuotaChange } = FrameType;
-    const types = (await sent()).map(({ request }) => request.type);
-    t.strictSame(types, [Put, LeaseRevoke, QuotaChange]);
-  },
-);
+t.test('no other key or revocation passes a burst to one key, but a new limit does', async (t) => {
+  const { client, sent } = await stalled(t);
+  void Promise.allSettled([
+    putAll(client, numbers(5), 'a'),
+    client.put('b', ''),
+    client.revokeLease(5n),
+    client.deleteRateLimit({ prefix: 'a' }),
+  ]);
+  const { Put, QuotaChange } = FrameType;
+  const types = (await sent()).map(({ request }) => request.type);
+  t.strictSame(types, [Put, QuotaChange]);
+});
 
 t.test('no write is sent before the earlier ones of its keys are done', async (t) => {
   const { client, sent } = await stalled(t);
