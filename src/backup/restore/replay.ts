@@ -76,12 +76,14 @@ export function applyEntry(store: Store, entry: Entry, revisionMax = Infinity): 
 
 function apply(store: Store, command: LoggedCommand, revisionMax: number): void {
   // An expiry creates one revision per lease, and the goal may be any of them.
-  if (command.type === FrameType.Expire) {
-    const { leases, sessions } = command.body;
-    for (const lease of leases) {
-      if (store.revision() < revisionMax) store.expire({ leases: [lease], sessions: [] });
+  if (
+    command.type === FrameType.Expire &&
+    store.revision() + command.body.leases.length > revisionMax
+  ) {
+    for (const lease of command.body.leases) {
+      const body = { leases: [lease], sessions: command.body.sessions };
+      if (store.revision() < revisionMax) applyCommand(store, { type: command.type, body });
     }
-    store.expire({ leases: [], sessions });
     return;
   }
   while (!prepareCommand(store, command));
