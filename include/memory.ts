@@ -45,10 +45,11 @@ export const BUFFER_WEIGHTS = {
   unread: 5,
   clientsQueued: 3,
   queued: 3,
-  unfinished: 2,
+  // gRPC interleaves the requests of a connection, so a whole burst is unfinished at first.
+  unfinished: 3,
   gathered: 2,
   logKept: 2,
-  pooled: 2,
+  pooled: 1,
   backupQueued: 1,
 } as const;
 
