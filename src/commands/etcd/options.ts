@@ -118,6 +118,9 @@ function checkServeVariables(
   }
 }
 
+/** The security flags that only tune a protection, or loosen it. */
+const TURNS_NOTHING_ON = /^(?:auth-token|bcrypt|self-signed|audit-log-|cors|host-)|insecure/;
+
 /**
  * Reads the config file. As in etcd, flags and variables are then ignored.
  *
@@ -143,8 +146,7 @@ async function readFileInstead(
     if (flag === undefined || value === '' || !(isSecuritySetting(name) || isBackup)) continue;
     const what = `--${name} is ignored: with --config-file, only the settings in ${path} apply`;
     const isOn = (text = ''): boolean => (isBackup ? text !== '' : requestsProtection(name, text));
-    const isLenient =
-      isSame(flag.kind, value, flag.initial) || value === '*' || /insecure/.test(name);
+    const isLenient = isSame(flag.kind, value, flag.initial) || TURNS_NOTHING_ON.test(name);
     if (isOn(value) && !isOn(given.get(name)) && !isLenient) {
       throw startupError(`${what}; move it into that file, or remove the flag and its variable`);
     }

@@ -180,7 +180,9 @@ t.test('a protection that only a flag beside the file asks for stops the start',
   await t.rejects(read('name: a', '--backup-target=/backups'), { message });
   for (const flag of [
     ...['--client-cert-auth=false', '--auth-token=simple', '--cors=*'],
-    '--discovery-insecure-skip-tls-verify',
+    ...['--discovery-insecure-skip-tls-verify', '--auth-token=jwt,priv-key=key.pem'],
+    ...['--auth-token-ttl=600', '--bcrypt-cost=4', '--self-signed-cert-validity=10'],
+    ...['--cors=https://ui.example', '--host-whitelist=ui.example', '--audit-log-files=3'],
   ]) {
     await t.resolves(read('name: a', flag), flag);
   }
