@@ -24,6 +24,9 @@ const CORS_HEADERS: HttpHeaders = {
   'access-control-allow-methods': 'POST, GET, OPTIONS, PUT, DELETE',
 };
 
+/** Monitors often name themselves as browsers do, and these pages show a rebound page no data. */
+const PROBES: ReadonlySet<string> = new Set(['/health', '/livez', '/readyz']);
+
 /** Responds and returns false if the rules forbid a request. A listed origin gets CORS headers. */
 export function admit(rules: AccessRules, exchange: Exchange): boolean {
   const origin = exchange.header('origin');
@@ -32,7 +35,10 @@ export function admit(rules: AccessRules, exchange: Exchange): boolean {
   if (origin !== undefined && lists(rules.origins, origin)) {
     addCorsHeaders(exchange, rules.origins.includes('*') ? '*' : origin);
   }
-  const rejection = findRejection(rules, exchange);
+  const rejection = findRejection(
+    PROBES.has(exchange.path) ? { ...rules, hosts: ['*'] } : rules,
+    exchange,
+  );
   if (rejection !== undefined) respondText(exchange, rejection.status, rejection.text);
   return rejection === undefined;
 }

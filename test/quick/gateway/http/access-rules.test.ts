@@ -93,6 +93,15 @@ t.test('a browser is rejected under a foreign name, also if a script disguises i
   t.equal(await upgrade({ ...REBOUND, origin: `http://${REBOUND.host}` }), 421);
 });
 
+t.test('a monitor that looks like a browser gets the health pages under any name', async (t) => {
+  const monitor = { 'user-agent': 'Mozilla/5.0 (compatible; Monitor/1.0)', host: 'lb.example' };
+  for (const path of ['/health?serializable=true', '/livez', '/readyz']) {
+    t.equal(await plain.status(`GET ${path}`, monitor), 200, path);
+    t.equal(await plain.status(`GET ${path}`, FOREIGN), 403, 'but no other origin does');
+  }
+  t.equal(await plain.status('GET /metrics', monitor), 421);
+});
+
 t.test("the member's own pages are served, also through a port-forward or a proxy", async (t) => {
   for (const host of ['localhost:8080', '10.0.0.1:2379', '[::1]:2379', '127.0.0.1']) {
     const own = { ...BROWSER, host, origin: `http://${host}` };
