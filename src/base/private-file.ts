@@ -1,6 +1,6 @@
 /** Protects the files that a member appends to, which name keys and users. */
 
-import { fchmodSync, fstatSync } from 'node:fs';
+import { fchmodSync, fchownSync, fstatSync } from 'node:fs';
 
 /** The mode of a new log file or audit log. */
 export const PRIVATE_FILE_MODE = 0o600;
@@ -13,5 +13,16 @@ export function closeToOthers(descriptor: number): void {
     fchmodSync(descriptor, status.mode & 0o770);
   } catch {
     // Another user owns the file, or its file system has no modes. Neither may stop a member.
+  }
+}
+
+/** Gives an open file the group of another, and then its mode, without access for other users. */
+export function copyAccess(from: number, to: number): void {
+  const { gid, mode } = fstatSync(from);
+  try {
+    fchownSync(to, -1, gid);
+    fchmodSync(to, mode & 0o770);
+  } catch {
+    // This user is not in that group, so the file stays private.
   }
 }

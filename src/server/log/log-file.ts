@@ -11,7 +11,7 @@ import type { Log } from '../../../include/log.ts';
 import { type LogRotation, ServerError } from '../../../include/server.ts';
 import { codeTextOf } from '../../base/errors.ts';
 import { rotateLogSync } from '../../base/log-rotation.ts';
-import { closeToOthers, PRIVATE_FILE_MODE } from '../../base/private-file.ts';
+import { closeToOthers, copyAccess, PRIVATE_FILE_MODE } from '../../base/private-file.ts';
 import { reportLogFailure } from './log-stream.ts';
 
 /** An append-only log file. */
@@ -69,9 +69,11 @@ export class LogFile {
     }
   }
 
-  /** Switches to the file that is now at `path`, creating it if needed. */
+  /** Switches to the file that is now at `path`. A new one has the group and mode of the last. */
   #reopenFile(): void {
+    const isNew = !existsSync(this.path);
     const descriptor = openPrivately(this.path);
+    if (isNew) copyAccess(this.#descriptor, descriptor);
     closeSync(this.#descriptor);
     this.#descriptor = descriptor;
     this.#sizeBytes = fstatSync(descriptor).size;

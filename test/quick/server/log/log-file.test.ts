@@ -1,8 +1,17 @@
 /** Log file rotation and retention. */
 
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  chownSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { NO_LOG } from '../../../../include/log.ts';
 import { LogFile } from '../../../../src/server/log/log-file.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 
@@ -21,6 +30,20 @@ t.test('a full log file is rotated without losing a line', async (t) => {
   t.equal(current, 'node.log');
   t.equal(readFileSync(join(directory, aside), 'utf8'), LINE.repeat(2));
   t.equal(readFileSync(path, 'utf8'), LINE.repeat(2));
+});
+
+t.test('a log shipper keeps its access after each kind of rotation', async (t) => {
+  const path = join(temporaryDirectory(t), 'node.log');
+  writeFileSync(path, LINE);
+  const gid = process.getuid() === 0 ? 1_234 : process.getgid();
+  chownSync(path, -1, gid);
+  chmodSync(path, 0o640);
+  const log = new LogFile(path, { bytesMax: 150, daysMax: 0, filesMax: 0 });
+  log.write(LINE);
+  t.match(statSync(path), { size: LINE.length, gid, mode: 0o100640 });
+  renameSync(path, `${path}.1`);
+  log.reopen(NO_LOG);
+  t.match(statSync(path), { size: 0, gid, mode: 0o100640 });
 });
 
 t.test('rotated files are deleted by count or age, and other files are kept', async (t) => {
