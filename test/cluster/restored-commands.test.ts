@@ -74,7 +74,7 @@ for (const event of ['restore', 'force', "restore from etcd's format"]) {
     for (const { ended } of mirrors) {
       t.match(await ended, {
         exitCode: 1,
-        err: /restored.* Run make-mirror again .*--delete-extra/,
+        err: /restored.* the only copy .* Run make-mirror again without --rev/,
       });
     }
     for (const { ended } of isTraceable ? ending : [...ending, ...following]) {

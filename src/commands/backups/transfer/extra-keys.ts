@@ -46,6 +46,7 @@ export async function extraKeysError(extra: Keys): Promise<CommandError | undefi
   if (count === 0) return undefined;
   const list = `${named.join(', ')}${count > named.length ? ', ...' : ''}`;
   const what = `the destination has ${count} ${count === 1 ? 'key' : 'keys'} that the source lacks`;
-  const remedy = 'add --delete-extra to delete such keys, or --keep-extra to keep them';
+  const remedy =
+    'unless the source has lost them, run once with --delete-extra; --keep-extra keeps them';
   return new CommandError(ExitCode.Error, `${what} (${list}), so nothing was copied: ${remedy}`);
 }

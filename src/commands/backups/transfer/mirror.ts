@@ -55,8 +55,8 @@ export type MirrorOptions = {
 const DIVERGED = [ErrorCode.Compacted, ErrorCode.ClusterRestored, ErrorCode.ClusterMismatch];
 
 const REMEDY =
-  'The destination may differ from the source. Run make-mirror again without --rev, and with ' +
-  '--delete-extra to delete the keys that the source lacks, or --keep-extra to keep them.';
+  'The destination may differ from the source, and may hold the only copy of keys that the ' +
+  'source has lost. Run make-mirror again without --rev, once you have checked the source.';
 
 /** Milliseconds between two requests for the watch's progress. */
 const PROGRESS_MS = 250;

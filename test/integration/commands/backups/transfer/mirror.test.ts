@@ -95,7 +95,7 @@ for (const [name, missed] of Object.entries(MISSED)) {
     await missed(from);
     await compact();
     heal();
-    await t.rejects(ended, /has been compacted.* Run make-mirror again .*--delete-extra/);
+    await t.rejects(ended, /has been compacted.* Run make-mirror again without --rev/);
   });
 }
 
@@ -120,5 +120,5 @@ t.test('it stops if it copied a key whose creation and deletion its watch missed
       ? watcher
       : Object.assign(watcher, { [Symbol.asyncIterator]: () => ({ next }) });
   const ended = startMirror(t, before, loseFirst).then((mirror) => mirror.ended);
-  await t.rejects(ended, /--delete-extra/);
+  await t.rejects(ended, /Run make-mirror again without --rev/);
 });
