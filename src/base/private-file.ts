@@ -20,9 +20,10 @@ export function closeToOthers(descriptor: number): void {
 export function copyAccess(from: number, to: number): void {
   const { gid, mode } = fstatSync(from);
   try {
-    fchownSync(to, -1, gid);
+    // The systemd unit forbids this call, even if it would change nothing.
+    if (fstatSync(to).gid !== gid) fchownSync(to, -1, gid);
     fchmodSync(to, mode & 0o770);
   } catch {
-    // This user is not in that group, so the file stays private.
+    // This process may not choose that group, so the file stays private.
   }
 }

@@ -23,7 +23,7 @@ import {
 import type { Clock, Timer } from '../../base/clock.ts';
 import { codeTextOf } from '../../base/errors.ts';
 import { rotateLog } from '../../base/log-rotation.ts';
-import { closeToOthers, PRIVATE_FILE_MODE } from '../../base/private-file.ts';
+import { closeToOthers, copyAccess, PRIVATE_FILE_MODE } from '../../base/private-file.ts';
 import { AuditBuffer } from './audit-buffer.ts';
 import type { AuditTrail } from './connection-audit.ts';
 
@@ -222,10 +222,13 @@ export class AuditFile implements AuditTrail {
     }
   }
 
-  /** Switches to the file that is now at the path, creating it if needed. */
+  /** Switches to the file that is now at the path, which gets the last one's access if it is new. */
   async #reopen(): Promise<void> {
     const previous = this.#file;
-    this.#file = await openPrivately(this.#settings.path);
+    const { path } = this.#settings;
+    const isNew = (await stat(path).catch(() => undefined)) === undefined;
+    this.#file = await openPrivately(path);
+    if (isNew) copyAccess(previous.fd, this.#file.fd);
     this.#isTorn = false;
     await previous.close();
     this.#sizeBytes = (await this.#file.stat()).size;

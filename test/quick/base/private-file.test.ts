@@ -1,6 +1,6 @@
 /** Other users cannot read a member's log files, whatever the umask or an earlier release did. */
 
-import { readdirSync, statSync, writeFileSync } from 'node:fs';
+import { readdirSync, renameSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { NO_LOG } from '../../../include/log.ts';
@@ -29,5 +29,18 @@ t.test('an existing log file or audit log is closed to others, but not to its gr
   new LogFile(logPath).write('one\n');
   const settings = { path, level: 'writes', fileBytesMax: 1_000, filesMax: 2 } as const;
   await (await openAuditFile(settings, createSystemClock(), NO_LOG)).close();
+  t.strictSame(modesIn(directory), [0o640, 0o640]);
+});
+
+t.test('an audit log keeps its mode after a rotation', async (t) => {
+  const directory = temporaryDirectory(t);
+  const path = join(directory, 'audit.log');
+  writeFileSync(path, '', { mode: 0o640 });
+  const settings = { path, level: 'writes', fileBytesMax: 1_000, filesMax: 2 } as const;
+  const audit = await openAuditFile(settings, createSystemClock(), NO_LOG);
+  renameSync(path, `${path}.1`);
+  audit.begin();
+  audit.end();
+  await audit.close();
   t.strictSame(modesIn(directory), [0o640, 0o640]);
 });
