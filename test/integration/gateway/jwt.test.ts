@@ -5,10 +5,11 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Etcd3 } from 'etcd3';
 import t from 'tap';
-import { ROOT } from '../../../include/kvstore.ts';
+import { AuthAction, ROOT } from '../../../include/kvstore.ts';
 import { startGateways } from '../../support/conformance/servers.ts';
 import { grpcCaller } from '../../support/differential/auth/caller.ts';
-import { enableAuth, PASSWORD } from '../../support/node/admit/auth-fixture.ts';
+import { addUser, enableAuth, PASSWORD } from '../../support/node/admit/auth-fixture.ts';
+import { jwtFlag } from '../../support/ui/tokens.ts';
 import { until } from '../../support/wait.ts';
 
 t.setTimeout(120_000);
@@ -35,4 +36,19 @@ t.test('an etcd client whose JWT has expired logs in again', async (t) => {
   const answer = await until(() => ask().then((each) => 'error' in each && each));
   t.strictSame(answer, { error: 'etcdserver: invalid auth token', code: 16 });
   t.equal(await client.get('a').string(), '1');
+});
+
+t.test("a deleted user's JWT gets etcd's error, which makes a client log in again", async (t) => {
+  const { cluster, clientEndpoints } = await startGateways(t, 1, [jwtFlag(t)]);
+  const root = await enableAuth(t, cluster.endpoints);
+  await addUser(root, 'ann', 'a', 'b');
+  const caller = grpcCaller(Number(clientEndpoints[0].split(':')[1]));
+  t.teardown(() => caller.close());
+  const login = { name: 'ann', password: PASSWORD };
+  const token = String((await caller.ask('/v3/auth/authenticate', login, undefined)).token);
+  await root.changeAuth({ action: AuthAction.UserDelete, user: 'ann' });
+  t.strictSame(await caller.ask('/v3/kv/range', { key: 'YQ==' }, token), {
+    error: 'etcdserver: revision of auth store is old',
+    code: 3,
+  });
 });
