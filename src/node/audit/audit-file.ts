@@ -222,7 +222,7 @@ export class AuditFile implements AuditTrail {
     }
   }
 
-  /** Switches to the file that is now at the path, which gets the last one's access if it is new. */
+  /** Switches to the file that is now at the path. A new one has the access of the last. */
   async #reopen(): Promise<void> {
     const previous = this.#file;
     const { path } = this.#settings;

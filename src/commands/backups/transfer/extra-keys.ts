@@ -47,6 +47,6 @@ export async function extraKeysError(extra: Keys): Promise<CommandError | undefi
   const list = `${named.join(', ')}${count > named.length ? ', ...' : ''}`;
   const what = `the destination has ${count} ${count === 1 ? 'key' : 'keys'} that the source lacks`;
   const remedy =
-    'check that the source has not lost data, then run once with --delete-extra, or add --keep-extra';
+    'check that the source has lost no data, and run once with --delete-extra, or add --keep-extra';
   return new CommandError(ExitCode.Error, `${what} (${list}), so nothing was copied: ${remedy}`);
 }
