@@ -220,10 +220,8 @@ class MemoryBase implements MapBase {
     return { count, rest };
   };
 
-  readonly readAhead: MapBase['readAhead'] = async (table, bounds) => {
-    const { rest } = this.countSome(table, bounds, WINDOW_PAIRS);
-    return rest;
-  };
+  readonly readAhead: MapBase['readAhead'] = async (table, bounds) =>
+    this.#view.keyAt(table, bounds, WINDOW_PAIRS);
 
   readonly write = async (records: SharedRecords): Promise<void> => {
     await this.#flushDelay();
@@ -341,6 +339,14 @@ class MemoryView implements ByteMapSnapshot {
   };
 
   readonly close = (): void => {};
+
+  /** Returns the key at an offset within bounds. Like a fetch of pages, it verifies no record. */
+  keyAt(table: Table, bounds: ScanBounds, offset: number): Buffer | undefined {
+    if (isEmptyRange(bounds)) return undefined;
+    const cursor = new MemoryCursor(this.#tables[table]!, bounds, () => {});
+    for (let left = offset; left > 0 && cursor.key !== undefined; left -= 1) cursor.advance();
+    return cursor.key;
+  }
 }
 
 /** Iterates over a sorted array of keys, forward or in reverse. */
