@@ -251,7 +251,17 @@ t.test('a corrupt record is reported, and never copied with a new checksum', asy
 
 t.test('a store ends up like its twin, with deletions, compactions and a snapshot', async (t) => {
   const seed = 7;
-  const store = await openStore(createLmdbLocation(temporaryDirectory(t)), CRASH_LIMITS);
+  const location = createLmdbLocation(temporaryDirectory(t));
+  const closing = Promise.withResolvers<void>();
+  const open = async () => {
+    const map = await location.open();
+    const close = () => {
+      closing.resolve();
+      return map.close();
+    };
+    return { ...map, close };
+  };
+  const store = await openStore({ ...location, open }, CRASH_LIMITS);
   const twin = await openStore(createMemoryLocation(), CRASH_LIMITS);
   const applySome = (count: number): Promise<void> => {
     for (let applied = 0; applied < count; applied += 1) {
@@ -273,6 +283,8 @@ t.test('a store ends up like its twin, with deletions, compactions and a snapsho
   let installed: Promise<void> | undefined;
   const install = async (): Promise<void> => {
     installed ??= store.installSnapshot();
+    // The defragmentation could otherwise end before the installation has reached its file.
+    await closing.promise;
     await setImmediate();
   };
   const replaced = { ...FAILED, message: /replaced by a snapshot/ };
