@@ -13,6 +13,7 @@ import { beginLongRead, guardRead } from './halt-on-corruption.ts';
 import { isSingleKey } from './reads/key-range.ts';
 import { readLeaseKeys, readLeaseList } from './reads/lease-reads.ts';
 import { range, readRange } from './reads/range.ts';
+import { checkSkipped } from './reads/skipped-revisions.ts';
 import { beginSteps, runAll } from './reads/steps.ts';
 import { readTimes } from './reads/times.ts';
 import { readUsage } from './reads/usage.ts';
@@ -27,7 +28,8 @@ const NO_LIMIT = Number.POSITIVE_INFINITY;
 /** Creates the read methods of a store. @param state returns the store's current state */
 export function createReads(state: () => StoreState) {
   return {
-    range: (request, bytesMax = NO_LIMIT) => guardRead(() => range(state(), request, bytesMax)),
+    range: (request, bytesMax = NO_LIMIT) =>
+      guardRead(() => checkSkipped(state(), request.revision) || range(state(), request, bytesMax)),
     beginRange: (request, bytesMax = NO_LIMIT, parts = undefined, sink = undefined) =>
       beginLongRead(() => beginRange(state, request, bytesMax, parts, sink)),
     beginReadTxn: (request, bytesMax = NO_LIMIT) =>
@@ -61,6 +63,8 @@ function beginRange(
   sink: PairSink | undefined,
 ): RangeResult | ErrorCode | LongRead<RangeResult> {
   const { revision, holds } = state();
+  const errorCode = checkSkipped(state(), request.revision);
+  if (errorCode !== 0) return errorCode;
   if (isSingleKey(request)) return range(state(), request, bytesMax);
   return beginSteps(state, (pace) =>
     readRange(pace, request, bytesMax, revision, parts, bytesMax, holds.sorted, sink),

@@ -18,7 +18,7 @@ import {
   Table,
 } from '../../../include/kvstore.ts';
 import { MEMORY_PAIR_BYTES } from '../../../include/memory.ts';
-import { ErrorCode, supports } from '../../../include/rpc.ts';
+import { ErrorCode } from '../../../include/rpc.ts';
 import { revisionBytes } from '../records/revision.ts';
 import type { SortedKeys } from '../state/sorted-keys.ts';
 import type { StoreState } from '../state/store-state.ts';
@@ -27,7 +27,6 @@ import { countKeys } from './count.ts';
 import { boundsOf, boundsOfSpan, isSingleKey } from './key-range.ts';
 import { isLogicallyDeleted } from './live-keys.ts';
 import { hasFilter, PAIR_BYTES, PairList, passes } from './pair-list.ts';
-import { isSkipped } from './skipped-revisions.ts';
 import { orderOf, sortCandidates } from './sort.ts';
 import { runAll, type StepBudget, type Steps, spendBytes, yieldIfSpent } from './steps.ts';
 import { valuesAhead } from './values-ahead.ts';
@@ -91,16 +90,10 @@ export function* readRange(
   return { revision: current, kvs: pairs.kvs, more: pairs.hasMore, count };
 }
 
-/** Returns the error for a revision that cannot be read, or 0. */
+/** Returns the error for a future or compacted revision, or 0. See also checkSkipped. */
 export function checkRevision(state: StoreState, revision: number, current: number): ErrorCode | 0 {
   if (revision > current) return ErrorCode.FutureRevision;
-  return revision < state.compactRevision || isLost(state, revision) ? ErrorCode.Compacted : 0;
-}
-
-/** A transaction's outcome may depend on this, so all members must support it. */
-function isLost(state: StoreState, revision: number): boolean {
-  if (revision === state.revision || revision < state.compactRevision) return false;
-  return supports(state.clusterVersion, 'skipped-revisions') && isSkipped(state, revision);
+  return revision < state.compactRevision ? ErrorCode.Compacted : 0;
 }
 
 /** Like checkRevision, and takes or releases the request's hold. */
@@ -111,7 +104,7 @@ function admit(
   current: number,
 ): ErrorCode | 0 {
   if (hold?.isReleased === true) state.holds.release(hold.id);
-  else if (hold !== undefined && revision <= current && !isLost(state, revision)) {
+  else if (hold !== undefined && revision <= current) {
     return state.holds.take(hold.id, revision, state.compactRevision) ? 0 : ErrorCode.Compacted;
   }
   return checkRevision(state, revision, current);

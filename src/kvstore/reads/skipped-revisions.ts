@@ -10,6 +10,7 @@
  */
 
 import { Table } from '../../../include/kvstore.ts';
+import { ErrorCode } from '../../../include/rpc.ts';
 import { encodeRevisionKey, readCounter } from '../records/key.ts';
 import type { StoreState } from '../state/store-state.ts';
 
@@ -17,6 +18,11 @@ import type { StoreState } from '../state/store-state.ts';
 export function isSkipped(state: StoreState, revision: number): boolean {
   if (revision <= 1 || revision >= state.revision) return false;
   return !hasChange(state, revision) && !hasChange(state, revision + 1);
+}
+
+/** Returns the error for a read at a skipped revision, or 0. A held one may be compacted. */
+export function checkSkipped(state: StoreState, revision: number): ErrorCode | 0 {
+  return revision >= state.compactRevision && isSkipped(state, revision) ? ErrorCode.Compacted : 0;
 }
 
 /** Returns whether a watch from `start` on continues after a skipped revision. */

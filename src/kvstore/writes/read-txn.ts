@@ -36,7 +36,7 @@ export function* readTxn(
 ): Steps<TxnResult | ErrorCode> {
   const state = budget.state();
   const txnPath = choosePath(state, request);
-  const errorCode = checkRanges(state, txnPath);
+  const errorCode = checkRanges(state, txnPath, true);
   if (errorCode !== 0) return errorCode;
   return yield* readPath({ budget, revision: state.revision, bytesLeft: bytesMax }, txnPath);
 }

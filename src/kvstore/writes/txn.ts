@@ -26,11 +26,12 @@ import {
   type TxnRequest,
   type TxnResult,
 } from '../../../include/kvstore.ts';
-import { ErrorCode } from '../../../include/rpc.ts';
+import { ErrorCode, supports } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
 import { holds, holdsInSteps } from '../reads/compare.ts';
 import { PAIR_BYTES } from '../reads/pair-list.ts';
 import { checkRevision, range } from '../reads/range.ts';
+import { checkSkipped } from '../reads/skipped-revisions.ts';
 import type { StepBudget, Steps } from '../reads/steps.ts';
 import { hasRule } from '../records/replay-rules.ts';
 import { hasLease } from '../state/lease-table.ts';
@@ -100,7 +101,13 @@ function spendOnPairs(run: Run, kvs: readonly KeyValue[]): void {
 
 /** Returns the error that the operations of a course are rejected with, or 0. */
 export function checkPath(state: StoreState, txnPath: TxnPath): ErrorCode | 0 {
-  return checkPuts(state, txnPath) || checkRanges(state, txnPath) || checkCopies(state, txnPath);
+  // An older member would apply the writes beside a read at a skipped revision.
+  const rejectsSkipped = supports(state.clusterVersion, 'skipped-revisions');
+  return (
+    checkPuts(state, txnPath) ||
+    checkRanges(state, txnPath, rejectsSkipped) ||
+    checkCopies(state, txnPath)
+  );
 }
 
 /** Rejects a course whose puts would copy too many bytes of stored values. Their keys exist. */
@@ -174,13 +181,17 @@ function checkPut(
 }
 
 /** Returns the error for the ranges of a course, or 0. */
-export function checkRanges(state: StoreState, txnPath: TxnPath): ErrorCode | 0 {
-  return checkOps(txnPath, (op) => (op.kind === OpKind.Range ? checkRange(state, op.request) : 0));
-}
-
-/** As in etcd, a negative revision means the newest one only outside transactions. */
-function checkRange(state: StoreState, { revision }: RangeRequest): ErrorCode | 0 {
-  return revision === 0 ? 0 : checkRevision(state, revision, state.revision);
+export function checkRanges(
+  state: StoreState,
+  txnPath: TxnPath,
+  rejectsSkipped: boolean,
+): ErrorCode | 0 {
+  return checkOps(txnPath, (op) => {
+    // As in etcd, a negative revision means the newest one only outside transactions.
+    if (op.kind !== OpKind.Range || op.request.revision === 0) return 0;
+    const errorCode = checkRevision(state, op.request.revision, state.revision);
+    return errorCode || (rejectsSkipped ? checkSkipped(state, op.request.revision) : 0);
+  });
 }
 
 /** Returns the operations of a course in execution order, with nested transactions expanded. */

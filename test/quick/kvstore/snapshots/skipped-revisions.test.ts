@@ -130,6 +130,19 @@ t.test('beside an older release, a transaction has the outcome that it has there
   t.strictSame(watched(store, 5), [`1: Compacted ${END}`]);
 });
 
+t.test('a read rejects a skipped revision before the cluster version has risen', async (t) => {
+  const store = await createSource();
+  entry(store, () => store.skipRevisions(TIME_MS));
+  t.equal(store.clusterVersion(), VERSION - 1);
+  for (const end of ['', 'b']) {
+    const request = rangeOf('a', end, { revision: 4 });
+    t.equal(store.range(request), ErrorCode.Compacted);
+    t.equal(store.beginRange(request), ErrorCode.Compacted);
+    const txn = txnOf([], [rangeOp('a', end, { revision: 4 })]);
+    t.equal(store.beginReadTxn(txn), ErrorCode.Compacted);
+  }
+});
+
 t.test('a watch is cancelled if it resumes after a skipped revision', async (t) => {
   const store = await createSkipped();
   const cancelled = [`1: Compacted ${END}`];

@@ -4,7 +4,7 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import type { Client } from '../../../../../include/client.ts';
-import { ErrorCode, PROTOCOL_VERSION } from '../../../../../include/rpc.ts';
+import { ErrorCode } from '../../../../../include/rpc.ts';
 import { createClient } from '../../../../../src/client/create-client.ts';
 import { decodeMeta, encodeMeta } from '../../../../../src/etcd/bbolt/page.ts';
 import { startNode } from '../../../../../src/node/node.ts';
@@ -15,7 +15,6 @@ import { runCommand } from '../../../../support/commands/fake-terminal.ts';
 import { freePorts } from '../../../../support/free-ports.ts';
 import { nodeOptionsOf } from '../../../../support/node/growing-cluster.ts';
 import { temporaryDirectory } from '../../../../support/temporary-directory.ts';
-import { until } from '../../../../support/wait.ts';
 
 /** The revision of the snapshots that startSaved takes. */
 const SAVED = 5;
@@ -122,8 +121,6 @@ t.test("a file in etcd's format skips ahead, unless etcd wrote it", async (t) =>
   writeFileSync(exported, bytes);
   await restored(t, ['snapshot', 'restore', exported, '--skip-hash-check'], 1, async (client) => {
     t.equal(await revisionOf(client), skipped, 'an export before the first write has the skip');
-    // A file of etcd has no cluster version, and only a recent one rejects skipped revisions.
-    await until(async () => (await client.status()).clusterVersion === PROTOCOL_VERSION);
     await t.rejects(client.get('a', { revision: SAVED + 1 }), { code: ErrorCode.Compacted });
   });
 });
