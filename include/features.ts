@@ -8,7 +8,7 @@
 
 /** The protocol version that introduced each feature. */
 const SINCE_VERSION = {
-  /** A restored store skips revisions at its first stamp, and reads of skipped revisions fail. */
+  /** A restored store skips revisions at its first stamp, and applied reads of them fail. */
   'skipped-revisions': 13,
   /** A cluster can be fenced (copy.ts), and its status says so. */
   fence: 13,
