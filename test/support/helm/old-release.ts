@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path';
 import type { Test } from 'tap';
 import { buildImage, importLayout } from '../kube-node/images.ts';
 import { run } from '../kube-node/processes.ts';
-import { RELEASES, type ReleaseName } from '../released/releases.ts';
+import { PREVIOUS, RELEASES, type ReleaseName } from '../released/releases.ts';
 import { ROOT } from '../upgrade/releases.ts';
 import { expectMembers, startWriter, THREE } from './release.ts';
 import { REPOSITORY } from './stage.ts';
@@ -24,7 +24,8 @@ export async function buildRelease(directory: string, release: ReleaseName): Pro
 export async function installRelease(t: Test, release: ReleaseName): Promise<void> {
   await importLayout(resolve('old/image'), `${REPOSITORY}:${release}.0`);
   await run('helm install kvorum old/packaging/helm/kvorum --values values.yaml --wait');
-  await startWriter();
+  // The library rejects a member that is older than the previous release.
+  await startWriter(release === PREVIOUS ? undefined : ['http']);
   await expectMembers(t, THREE);
   t.match(await run(VERSION), `${release}.0`);
 }

@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import type { Test } from 'tap';
 import { attempt, eventually, run } from '../kube-node/processes.ts';
 import { RECIPES } from './recipes.ts';
-import { post, Writer } from './writer.ts';
+import { type ClientName, post, Writer } from './writer.ts';
 
 /** Starts a command that changes some values. */
 export const UPGRADE = 'helm upgrade kvorum packaging/helm/kvorum --reuse-values';
@@ -54,7 +54,7 @@ export async function readSecrets(names: string): Promise<Record<string, string>
 }
 
 /** Saves the files of the Secrets, waits until the Service responds, and starts the writer. */
-export async function startWriter(): Promise<void> {
+export async function startWriter(clients?: readonly ClientName[]): Promise<void> {
   for (const data of await readSecrets('kvorum-tls kvorum-root')) {
     for (const [name, value] of Object.entries(data)) {
       writeFileSync(name, value, { encoding: 'base64', mode: 0o600 });
@@ -62,7 +62,7 @@ export async function startWriter(): Promise<void> {
   }
   const password = await run('cat password');
   await eventually('the Service', () => post('/v3/auth/authenticate', { name: 'root', password }));
-  writer = new Writer();
+  writer = new Writer(clients);
   isWriting = true;
 }
 

@@ -44,15 +44,19 @@ export async function post(path: string, body: object, token = ''): Promise<{ to
   return reply;
 }
 
+/** The clients that can write. */
+export type ClientName = 'library' | 'http';
+
 /** Writes new keys until it is stopped. It reads the Secrets' files from the working directory. */
 export class Writer {
   /** The keys whose writes were acknowledged. */
   readonly acknowledged: string[] = [];
   readonly failures: string[] = [];
+  readonly #clientCount: number;
   readonly #running: Promise<unknown>;
   #isStopping = false;
 
-  constructor() {
+  constructor(names: readonly ClientName[] = ['library', 'http']) {
     const password = readFileSync('password', 'utf8');
     const client = createClient({
       endpoints: [`${SERVICE}:2379`],
@@ -62,13 +66,16 @@ export class Writer {
       requestTimeoutMs: WRITE_TIMEOUT_MS,
     });
     let token: string | undefined;
-    this.#running = Promise.all([
-      this.#run('library', (key) => client.put(key, '')).then(() => client.close()),
-      this.#run('http', async (key) => {
+    const puts = {
+      library: (key: string) => client.put(key, ''),
+      http: async (key: string) => {
         token ??= (await post('/v3/auth/authenticate', { name: 'root', password })).token;
         await post('/v3/kv/put', { key: btoa(key) }, token);
-      }),
-    ]);
+      },
+    };
+    const runs = names.map((name) => this.#run(name, puts[name]));
+    this.#clientCount = names.length;
+    this.#running = Promise.all(runs).then(() => client.close());
   }
 
   /** Resolves when each client has made a further write. */
@@ -76,7 +83,10 @@ export class Writer {
     const before = this.acknowledged.length;
     const clients = (): unknown[] =>
       this.acknowledged.slice(before).map((key) => key.split('/')[1]);
-    await eventually('a write', () => new Set(clients()).size === 2 || this.failures.length > 0);
+    await eventually(
+      'a write',
+      () => new Set(clients()).size === this.#clientCount || this.failures.length > 0,
+    );
   }
 
   /** Resolves when the last write has ended. */
