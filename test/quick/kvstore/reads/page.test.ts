@@ -9,9 +9,10 @@ import {
   type Store,
   type StoreLocation,
 } from '../../../../include/kvstore.ts';
+import { PROTOCOL_VERSION } from '../../../../include/rpc.ts';
 import { openStore } from '../../../../src/kvstore/store.ts';
 import { createMemoryLocation } from '../../../../src/sim/disk/memory-base.ts';
-import { account, applyPut } from '../../../support/kvstore/entries.ts';
+import { account, applyPut, entry } from '../../../support/kvstore/entries.ts';
 import { HOMES } from '../../../support/kvstore/map/map-homes.ts';
 import { deleteOf, rangeOf, showError } from '../../../support/kvstore/store-requests.ts';
 
@@ -126,6 +127,7 @@ t.test('an uncounted page visits few more keys than it returns, at any revision'
 t.test('a read of an older revision starts at the nearest landmark of its key', async (t) => {
   const { home, borrowCount } = countingHome();
   const store = await openStore(home);
+  entry(store, () => store.raiseClusterVersion(PROTOCOL_VERSION));
   // The landmarks of a chain of 15 are its revisions 8, 12, 14 and 15.
   for (let version = 1; version <= 15; version += 1) applyPut(store, 'key', `${version}`);
   const first = store.revision() - 14;
@@ -133,7 +135,8 @@ t.test('a read of an older revision starts at the nearest landmark of its key', 
     const before = borrowCount();
     const result = store.range(rangeOf('key', '', { revision: first + version - 1 }));
     t.match(result, { kvs: [{ version }] });
-    t.equal(borrowCount() - before, 1, `one link leads to version ${version}`);
+    // The other record shows that the revision was not skipped.
+    t.equal(borrowCount() - before, 2, `one link leads to version ${version}`);
   }
   await store.close();
 });
