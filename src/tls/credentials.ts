@@ -59,7 +59,8 @@ export class Credentials {
   constructor(files: CredentialFiles, clock: Clock, log: Log, onClosed: () => void) {
     this.#files = files;
     this.#onClosed = onClosed;
-    const named = [files.certFile, files.keyFile, files.trustedCaFile, files.crlFile];
+    const { certFile, keyFile, trustedCaFile, crlFile, separation } = files;
+    const named = [certFile, keyFile, trustedCaFile, crlFile, separation?.clientCaFile];
     this.#poller = new FilePoller(named.flatMap((file) => file?.path ?? []));
     this.#clock = clock;
     this.#log = log;

@@ -12,9 +12,11 @@ import {
 import type { Clock } from '../base/clock.ts';
 import { type OpenPlain, TlsDialer } from './dialer.ts';
 import { allowedNamesOf } from './names.ts';
+import { requiredSeparation, type Separation } from './separate-authorities.ts';
 import {
   CLIENT_FLAGS,
   type FileSettings,
+  fileOf,
   openServerSide,
   PEER_FLAGS,
   type ServerSide,
@@ -52,14 +54,23 @@ export function openPortTls(
   const { client, isPlainAllowed = false } = settings ?? {};
   const peer = isSecure === false ? undefined : settings?.peer;
   if (client === undefined && peer === undefined) return undefined;
+  // A peer URL serves no clients.
+  const separation = isSecure === undefined ? separationOf({ client, peer }) : undefined;
+  const peerFlags = { ...PEER_FLAGS, ...peer?.origins };
   return {
     client: client && openServerSide(client, { ...CLIENT_FLAGS, ...client.origins }, clock, log),
-    peer: peer && openServerSide(peerRules(peer), { ...PEER_FLAGS, ...peer.origins }, clock, log),
+    peer: peer && openServerSide(peerRules(peer), peerFlags, clock, log, separation),
     isPlainAllowed,
     isTlsOnly: isSecure === true && !isPlainAllowed,
     hasPeerClientCertificate: peer?.clientCertFile !== undefined,
     checksPeerNames: verifiesPeers({ peer }) && peer?.skipNameCheck !== true,
   };
+}
+
+function separationOf({ client, peer }: TlsNodeSettings): Separation | undefined {
+  if (client === undefined || peer === undefined || !verifiesPeers({ peer })) return undefined;
+  const setting = client.origins?.trustedCaFile ?? CLIENT_FLAGS.trustedCaFile;
+  return requiredSeparation(client, peer, fileOf(client.trustedCaFile, setting));
 }
 
 /** Returns whether a member uses TLS for the peers whose URL it does not know. */

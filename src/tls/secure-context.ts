@@ -19,6 +19,7 @@ import {
   rejectFile,
 } from './pem-files.ts';
 import { type Revocations, readRevocations } from './revocation.ts';
+import { checkSeparation, type Separation } from './separate-authorities.ts';
 import { type TrustAnchors, trustAnchorsAt } from './trust-anchors.ts';
 
 /** Returns the system's CAs as PEM, or those bundled with Node if the system has none. */
@@ -49,6 +50,8 @@ export type CredentialFiles = TlsProtocol & {
   readonly trustedCaFile: PemFile | undefined;
   readonly crlFile: PemFile | undefined;
   readonly trust: Trust;
+  /** Set for peers whose CAs must be separate from the clients'. */
+  readonly separation?: Separation | undefined;
 };
 
 /** The credentials loaded from the files. */
@@ -89,6 +92,8 @@ export function loadCredentials(files: CredentialFiles, wallMs: number): LoadedC
   const [certificate] = pair?.certificates ?? [];
   if (certificate !== undefined) checkValidity(certFile!, certificate, wallMs);
   const authorities = trustedCaFile === undefined ? [] : readAuthorities(trustedCaFile);
+  if (files.separation !== undefined)
+    checkSeparation(files.separation, trustedCaFile!, authorities);
   const isVerified = files.trust === Trust.Authorities;
   const anchors = isVerified && trustedCaFile ? trustAnchorsAt(authorities, wallMs) : undefined;
   const options = {

@@ -16,6 +16,7 @@ import { type AllowedNames, allowedNamesOf, checkAllowedNames } from './names.ts
 import type { PemFile } from './pem-files.ts';
 import { isRevoked } from './revocation.ts';
 import { type CredentialFiles, Trust } from './secure-context.ts';
+import type { Separation } from './separate-authorities.ts';
 
 /** The names of the file settings in error messages, such as etcd's flags. */
 export type FileSettings = {
@@ -55,12 +56,13 @@ export function openServerSide(
   flags: FileSettings,
   clock: Clock,
   log: Log,
+  separation?: Separation,
 ): ServerSide {
   const { clientCertificates = ClientCertificates.Ignored, crlFile } = settings;
   const isVerified = clientCertificates !== ClientCertificates.Ignored;
   const files = credentialFiles(settings, flags, isVerified ? Trust.Authorities : Trust.SkipVerify);
   return {
-    credentials: openCredentials(files, clock, log),
+    credentials: openCredentials({ ...files, separation }, clock, log),
     clientCertificates,
     allowed: allowedNamesOf(settings),
     hasRevocations: crlFile !== undefined,
@@ -86,7 +88,8 @@ export function credentialFiles(
   };
 }
 
-function fileOf(path: string | undefined, setting: string): PemFile | undefined {
+/** Pairs a path, if there is one, with the name of its setting. */
+export function fileOf(path: string | undefined, setting: string): PemFile | undefined {
   return path === undefined || path === '' ? undefined : { path, setting };
 }
 

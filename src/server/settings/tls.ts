@@ -7,12 +7,6 @@ import { SETTING_NAMES, SettingGroup, settingOf } from './table.ts';
 
 type NeededFile = `${'' | 'peer-' | 'peer-client-'}key-file` | 'trusted-ca-file';
 
-/** With one CA, only its address tells a member's certificate from a client's. These waive it. */
-const NO_ADDRESS_SETTINGS = ['peer-skip-client-san-verification', 'peer-client-cert-file'] as const;
-
-/** The other ways to tell them apart, besides a separate CA. */
-const PEER_NAME_RULES = ['peer-cert-allowed-cn', 'peer-cert-allowed-hostname'] as const;
-
 /** Reads the TLS settings. Returns undefined if TLS is off. @throws ServerError */
 export function readServerTls(settings: ServerSettings): TlsNodeSettings | undefined {
   const { get, label } = settings;
@@ -103,17 +97,6 @@ function checkEnforceable({ get, isGiven, label }: ServerSettings): void {
   if (isGiven('peer-client-key-file') && !isGiven('peer-client-cert-file')) {
     const [key, certificate] = [label('peer-client-key-file'), label('peer-client-cert-file')];
     throw new ServerError(`${key} has no effect without ${certificate}`);
-  }
-  // The connecting party chooses the side, and a peer may also act as a client.
-  const exposed = NO_ADDRESS_SETTINGS.find((name) => Boolean(get(name))) ?? restriction;
-  const hasOwnCa =
-    isGiven('peer-trusted-ca-file') && get('peer-trusted-ca-file') !== get('trusted-ca-file');
-  if (exposed !== undefined && !hasOwnCa && !PEER_NAME_RULES.some(isGiven)) {
-    const what = `with ${label(exposed)}, no client's certificate may pass for a member's`;
-    const names = PEER_NAME_RULES.map(label).join(' or ');
-    throw new ServerError(
-      `${what}: give ${label('peer-trusted-ca-file')} a CA of its own, or add ${names}`,
-    );
   }
 }
 

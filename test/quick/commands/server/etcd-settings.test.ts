@@ -158,19 +158,12 @@ t.test(
 );
 
 t.test('a setting that cannot have its effect stops serve', async (t) => {
-  const dial = { 'peer-client-cert-file': 'dial.crt', 'peer-client-key-file': 'dial.key' };
-  const anyClient = /no client's certificate may pass.*--peer-trusted-ca-file/;
   for (const [flags, message] of [
     [{ 'cipher-suites': 'TLS_AES_128_GCM_SHA256' }, /^--cipher-suites requires TLS/],
     [{ ...TLS, 'tls-max-version': '1.2' }, /expected TLS1.2 or TLS1.3/],
     [{ ...TLS, 'peer-cert-allowed-cn': ',' }, /^--peer-cert-allowed-cn is empty/],
     [{ ...TLS, 'client-cert-allowed-cn': 'a' }, /cannot be enforced.*add --client-cert-auth/],
     [{ ...TLS, 'client-cert-allowed-hostname': 'a' }, /cannot be enforced/],
-    [{ ...TLS, 'peer-skip-client-san-verification': 'true' }, anyClient],
-    [{ ...TLS, ...dial }, anyClient],
-    [{ ...TLS, ...dial, 'peer-trusted-ca-file': 'ca.crt' }, anyClient],
-    [{ ...TLS, 'client-cert-auth': 'true', 'client-cert-allowed-cn': 'a' }, anyClient],
-    [{ ...TLS, 'client-cert-auth': 'true', 'client-cert-allowed-hostname': 'a' }, anyClient],
     [{ ...TLS, 'peer-client-cert-file': 'dial.crt' }, /^--peer-client-key-file is not given/],
     [{ ...TLS, 'peer-client-key-file': 'dial.key' }, /no effect without --peer-client-cert-file/],
     [{ 'log-file-size': '1MB' }, /no effect without --log-file$/],
