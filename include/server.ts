@@ -128,6 +128,8 @@ export type ServerAddresses = {
    * only within the process.
    */
   readonly listenPeerUrls: readonly ServerUrl[] | 'advertised';
+  /** With `advertised`: the local address to listen on instead, as behind NAT. */
+  readonly bindAddress?: ServerUrl | undefined;
   readonly advertisePeerUrls: readonly [ServerUrl, ...ServerUrl[]];
   /** Where the gateway accepts etcd clients. */
   readonly listenClientUrls: readonly ServerUrl[];

@@ -255,7 +255,11 @@ function createNetwork(
 function listenAddressOf(options: NodeOptions, { roster }: Configuration): MemberAddress {
   const known = roster === undefined ? undefined : recordOf(roster, options.id);
   const { address, port } =
-    options.listeners?.[0] ?? known ?? options.place ?? nodeOf(options.cluster, options.id);
+    options.listeners?.[0] ??
+    options.bindAddress ??
+    known ??
+    options.place ??
+    nodeOf(options.cluster, options.id);
   return { address, port };
 }
 

@@ -36,6 +36,8 @@ export type NodeOptions = Pick<NetworkOptions, 'tls' | 'secret' | 'limits' | 'li
   readonly cluster: ClusterConfig;
   /** The peer address to use if the configuration in the log has none. Overrides nodes.conf. */
   readonly place?: MemberAddress;
+  /** Where the node listens. Default: at its peer address. */
+  readonly bindAddress?: MemberAddress | undefined;
   readonly dataDir: string;
   /**
    * Continue as a single-member cluster because the other members are lost. It acts once

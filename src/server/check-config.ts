@@ -28,7 +28,7 @@ import { findNodeDir } from './etcd-import/data-dir.ts';
 import { hasMemberData } from './etcd-import/layout.ts';
 import { logFileError } from './log/log-file.ts';
 import { type NodeStart, openJwt } from './open-node.ts';
-import { peerListeners } from './urls.ts';
+import { nativeListenUrl, peerListeners } from './urls.ts';
 
 /** The secrets that the check has read, and all warnings about the configuration. */
 export type CheckedConfig = Pick<NodeStart, 'jwt' | 'rootLogin'> & Pick<ServerConfig, 'warnings'>;
@@ -60,9 +60,9 @@ export async function checkConfig(config: ServerConfig): Promise<CheckedConfig> 
 
 /** Rejects a port that is given to two services. */
 function checkPortsDistinct(config: ServerConfig): void {
-  const { listenPeerUrls, advertisePeerUrls, gateway, dns } = config;
+  const { listenPeerUrls, gateway, dns } = config;
   const services = {
-    peers: listenPeerUrls === 'advertised' ? [advertisePeerUrls[0]] : listenPeerUrls,
+    peers: listenPeerUrls === 'advertised' ? [nativeListenUrl(config)] : listenPeerUrls,
     clients: gateway.isOptional ? [] : config.listenClientUrls,
     metrics: gateway.isOptional ? [] : config.listenMetricsUrls,
     DNS: dns === undefined || dns.isOptional ? [] : [dns.listen],

@@ -117,6 +117,7 @@ function nodeOptions(start: NodeStart): Omit<NodeOptions, 'clock'> {
     dataDir: config.dataDir,
     volume: path === undefined ? undefined : { path, hasOnlyRegularFiles },
     place: memberAddress(config.advertisePeerUrls[0]),
+    bindAddress: config.bindAddress && memberAddress(config.bindAddress),
     listeners,
     listens,
     forcesNewCluster: config.forceNewCluster !== undefined,

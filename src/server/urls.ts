@@ -35,6 +35,11 @@ export function peerListeners({ listenPeerUrls }: ServerAddresses): PeerListener
   }));
 }
 
+/** Returns where the native port of a member without listen URLs opens when it first starts. */
+export function nativeListenUrl({ bindAddress, advertisePeerUrls }: ServerAddresses): ServerUrl {
+  return bindAddress ?? advertisePeerUrls[0];
+}
+
 /** Removes repeated URLs, as etcd does. Each URL with port 0 gets a port of its own. */
 export function distinctUrls<Url extends ServerUrl>(urls: readonly Url[]): Url[] {
   const texts = urls.map(formatUrl);

@@ -63,8 +63,11 @@ t.test(
     t.equal(threads, '1', 'a default, which `config` overrides');
     t.equal(settingsOf(render(OWN_TLS, 'config.gateway-threads=2'))['gateway-threads'], '2');
     const groups: string[] = [SettingGroup.Member, SettingGroup.Bootstrap, SettingGroup.Recovery];
+    // The chart issues certificates, and its jobs could not verify self-signed ones.
+    const selfSigned = ['auto-tls', 'peer-auto-tls', 'self-signed-cert-validity'];
     const open = SETTING_NAMES.filter(
-      (name) => !(name in set || groups.includes(settingOf(name).group)),
+      (name) =>
+        !(name in set || selfSigned.includes(name) || groups.includes(settingOf(name).group)),
     );
     t.strictSame(schema.properties.config.propertyNames.enum.toSorted(), open.toSorted());
 

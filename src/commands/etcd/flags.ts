@@ -154,6 +154,9 @@ const DESCRIBED_SETTINGS: readonly SettingName[] = [
   'peer-skip-client-san-verification',
   'cipher-suites',
   'tls-max-version',
+  'auto-tls',
+  'peer-auto-tls',
+  'self-signed-cert-validity',
 ];
 
 /** Defines a flag from a server setting. As in etcd, a size is an integer and a list is text. */
@@ -239,11 +242,6 @@ const TLS: [string, EtcdFlag][] = [
   ]),
   ...flags('boolean', 'used', [
     ['peer-client-cert-auth', 'false', 'Require a certificate from peers, as a peer CA also does'],
-    ['auto-tls', 'false', 'Use TLS for clients, with a generated self-signed certificate'],
-    ['peer-auto-tls', 'false', 'Use TLS for peers, with self-signed, unverified certificates'],
-  ]),
-  ...flags('integer', 'used', [
-    ['self-signed-cert-validity', '1', 'Years for which a generated certificate is valid'],
   ]),
 ];
 

@@ -6,8 +6,8 @@ import type { AuditSettings, NodeId } from '../../../include/node.ts';
 import type { DnsConfig } from '../../../include/server.ts';
 import type { DevConfig } from '../../server/dev/dev-messages.ts';
 import { readAddresses } from '../../server/settings/addresses.ts';
-import type { ServerSettings } from '../../server/settings/settings.ts';
-import type { SettingName } from '../../server/settings/table.ts';
+import { DEFAULT_SETTINGS, type ServerSettings } from '../../server/settings/settings.ts';
+import { type SettingName, settingOf } from '../../server/settings/table.ts';
 import { readServerTls } from '../../server/settings/tls.ts';
 import { readDnsAt, readTuning } from '../../server/settings/tuning.ts';
 import type { Terminal } from '../terminal/terminal.ts';
@@ -16,8 +16,10 @@ import { readStdoutLog } from './log-settings.ts';
 import { checkVariables } from './variables.ts';
 
 /** Builds and validates the configurations. @throws CommandError, ServerError, NodeFault */
-export function readDevConfigs(settings: ServerSettings, terminal: Terminal): DevConfig[] {
+export function readDevConfigs(given: ServerSettings, terminal: Terminal): DevConfig[] {
   checkVariables(terminal.environment);
+  // The environment may have variables that are meant for `kvorum serve`.
+  const settings = without(given, (name) => settingOf(name).isServeOnly === true);
   const cluster = readDevCluster(settings);
   const tuning = readTuning(settings);
   const tls = readServerTls(settings);
@@ -25,7 +27,7 @@ export function readDevConfigs(settings: ServerSettings, terminal: Terminal): De
   const log = readStdoutLog(settings, terminal);
   return cluster.nodes.map((node, slot) => ({
     ...tuning,
-    ...readAddresses(slot === 0 ? settings : withoutSharedPorts(settings), node, tls),
+    ...readAddresses(slot === 0 ? settings : without(settings, namesOnePort), node, tls),
     // The nodes share the cores and one DNS port.
     gateway: { ...tuning.gateway, threadCount: tuning.gateway.threadCount ?? 1 },
     dns: slot === 0 ? dns : undefined,
@@ -42,11 +44,22 @@ export function readDevConfigs(settings: ServerSettings, terminal: Terminal): De
   }));
 }
 
-/** Hides the settings that name one port. Only the first node listens there. */
-function withoutSharedPorts(settings: ServerSettings): ServerSettings {
-  const get = (name: SettingName): unknown =>
-    name === 'listen-ui' || name === 'listen-metrics-urls' ? undefined : settings.get(name);
-  return { ...settings, get: get as ServerSettings['get'] };
+/** Only the first node listens on the port that such a setting names. */
+function namesOnePort(name: SettingName): boolean {
+  return name === 'listen-ui' || name === 'listen-metrics-urls';
+}
+
+/** Returns the settings as if some of them had not been given. */
+function without(
+  settings: ServerSettings,
+  isHidden: (name: SettingName) => boolean,
+): ServerSettings {
+  const sourceOf = (name: SettingName) => (isHidden(name) ? DEFAULT_SETTINGS : settings);
+  return {
+    ...settings,
+    get: (name) => sourceOf(name).get(name),
+    isGiven: (name) => sourceOf(name).isGiven(name),
+  };
 }
 
 /** DNS is on by default, but optional, because another development cluster may have the port. */

@@ -12,7 +12,7 @@ import { nodeOf } from '../../node/peers/nodes-conf.ts';
 import { type OwnAddress, readAddresses, readPlacement } from '../../server/settings/addresses.ts';
 import type { ServerSettings } from '../../server/settings/settings.ts';
 import type { SettingName } from '../../server/settings/table.ts';
-import { readServerTls } from '../../server/settings/tls.ts';
+import { readSelfSigned, readServerTls } from '../../server/settings/tls.ts';
 import { readTuning } from '../../server/settings/tuning.ts';
 import { formatUrl, memberAddress } from '../../server/urls.ts';
 import { rejectArguments } from '../line/errors.ts';
@@ -45,6 +45,7 @@ export function readServeConfig(settings: ServerSettings, terminal: Terminal): S
     placement: readPlacement(settings),
     publishes: bootstrap.kind === 'join' || isReplica ? 'once' : 'never',
     tls,
+    selfSigned: readSelfSigned(settings),
     log,
     followsRestore: true,
     forceNewCluster,

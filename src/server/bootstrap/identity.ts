@@ -5,7 +5,7 @@ import { hasPlacement, placementOf } from '../../model/placement.ts';
 import { nodeOf } from '../../node/peers/nodes-conf.ts';
 import { readIdentity } from '../../node/start/identity-file.ts';
 import type { StartObserver } from '../start-observer.ts';
-import { memberAddress, peerListeners } from '../urls.ts';
+import { memberAddress, nativeListenUrl, peerListeners } from '../urls.ts';
 import { joinCluster, type MemberIdentity } from './join.ts';
 import { listedIdentity } from './listed-identity.ts';
 import { connectAsMember, MEMBER_REQUEST_TIMEOUT_MS } from './member-client.ts';
@@ -34,7 +34,7 @@ export async function findIdentity(
       return joinCluster({
         ...bootstrap,
         place: memberAddress(config.advertisePeerUrls[0]),
-        listeners: peerListeners(config),
+        listeners: peerListeners(config) ?? [memberAddress(nativeListenUrl(config))],
         clientPort: config.advertiseClientUrls[0]?.port,
         credentials: { tls: config.tls, usesSchemes: config.listenPeerUrls !== 'advertised' },
       });

@@ -28,8 +28,8 @@ const DIALLING_CLUSTERS_MAX = 3;
 export type JoinSettings = {
   readonly endpoints: readonly string[];
   readonly place: MemberAddress;
-  /** The listen URLs, if the server does not listen at the advertised `place`. */
-  readonly listeners?: readonly PeerListener[] | undefined;
+  /** Where the server listens. Default: the advertised `place`. */
+  readonly listeners?: readonly (MemberAddress & Partial<PeerListener>)[];
   readonly clientPort: number | undefined;
   readonly isLearner: boolean;
   readonly credentials: MemberCredentials;

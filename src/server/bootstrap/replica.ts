@@ -13,7 +13,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { KvorumError } from '../../../include/rpc.ts';
 import { type ReplicaBootstrap, type ServerConfig, ServerError } from '../../../include/server.ts';
 import type { StartObserver } from '../start-observer.ts';
-import { memberAddress } from '../urls.ts';
+import { memberAddress, nativeListenUrl } from '../urls.ts';
 import { openVacantPort, type RespondToProbe, type VacantPort } from './await-peer.ts';
 import { joinCluster, type MemberIdentity } from './join.ts';
 import { readReplicaState, resetReplica, writeReplicaState } from './replica-state.ts';
@@ -38,7 +38,8 @@ export async function findReplicaIdentity(
   const stored = readReplicaState(dataDir);
   const respond: RespondToProbe = (...probe) => probeResponse(own, stored, ...probe);
   let wait = '';
-  const port = await openVacantPort([memberAddress(own)], tls, respond, () => wait);
+  const listen = memberAddress(nativeListenUrl(config));
+  const port = await openVacantPort([listen], tls, respond, () => wait);
   try {
     for (; ; await sleep(RETRY_MS)) {
       const probed = await probeReplicas(others, tls);

@@ -179,6 +179,20 @@ const MEMBER_SETTINGS = inGroup(SettingGroup.Member, {
     isServeOnly: true,
     description: 'Port for etcd clients and the web UI of a node that has no nodes.conf',
   },
+  bind: {
+    type: ADDRESS,
+    whenUnset: 'the advertised address',
+    isServeOnly: true,
+    description:
+      'Local address (host:port) of the native port, if the member advertises another one (NAT)',
+  },
+  'bind-client': {
+    type: ADDRESS,
+    whenUnset: "the native port's host, and the advertised client port",
+    isServeOnly: true,
+    description:
+      'Local address (host:port) of the client port, if the member advertises another one (NAT)',
+  },
 });
 
 const BOOTSTRAP_SETTINGS = inGroup(SettingGroup.Bootstrap, {
@@ -544,6 +558,24 @@ const TLS_SETTINGS = inGroup(SettingGroup.Tls, {
     type: choice(TLS_VERSIONS),
     whenUnset: 'TLS1.3',
     description: 'Newest TLS version to accept: TLS1.2 or TLS1.3',
+  },
+  'auto-tls': {
+    type: BOOLEAN,
+    default: false,
+    isServeOnly: true,
+    description: 'Use TLS for clients, with a generated self-signed certificate',
+  },
+  'peer-auto-tls': {
+    type: BOOLEAN,
+    default: false,
+    isServeOnly: true,
+    description: 'Use TLS for peers, with self-signed, unverified certificates',
+  },
+  'self-signed-cert-validity': {
+    type: integer(1, 100),
+    default: 1,
+    isServeOnly: true,
+    description: 'Years for which a generated certificate is valid',
   },
   'tls-allow-plain': {
     type: BOOLEAN,

@@ -5,6 +5,7 @@ import t from 'tap';
 import type { ServerConfig } from '../../../../include/server.ts';
 import { ETCD_FLAGS } from '../../../../src/commands/etcd/flags.ts';
 import { SERVE_FLAGS } from '../../../../src/commands/running/serve.ts';
+import { readDevConfigs } from '../../../../src/commands/server/dev-config.ts';
 import { readServerSettings } from '../../../../src/commands/server/flags.ts';
 import { readServeConfig } from '../../../../src/commands/server/serve-config.ts';
 import { createTerminal } from '../../../../src/commands/terminal/terminal.ts';
@@ -17,8 +18,10 @@ const COUNTERPARTS: Readonly<Record<string, readonly string[]>> = {
   config: ['config-file'],
   conf: ['initial-cluster', 'initial-cluster-token'],
   join: ['initial-cluster-state'],
-  listen: ['listen-peer-urls', 'initial-advertise-peer-urls'],
-  'client-port': ['listen-client-urls', 'advertise-client-urls'],
+  listen: ['initial-advertise-peer-urls'],
+  bind: ['listen-peer-urls'],
+  'client-port': ['advertise-client-urls'],
+  'bind-client': ['listen-client-urls'],
   'listen-ui': ['listen-client-http-urls'],
   discovery: ['discovery-token', 'discovery-endpoints'],
   'cert-file': ['discovery-cert'],
@@ -43,12 +46,7 @@ const COUNTERPARTS: Readonly<Record<string, readonly string[]>> = {
 
 /** The flags that `serve` lacks on purpose, by the reason. */
 const LEFT_OUT: Readonly<Record<string, readonly string[]>> = {
-  'serve always verifies its peers; `kvorum cert` creates the certificates': [
-    'peer-client-cert-auth',
-    'auto-tls',
-    'peer-auto-tls',
-    'self-signed-cert-validity',
-  ],
+  'serve always verifies peers that have certificate files': ['peer-client-cert-auth'],
   "the scheme of serve's registry URL selects TLS, and a certificate is its only login": [
     'discovery-insecure-transport',
     'discovery-insecure-skip-tls-verify',
@@ -68,8 +66,9 @@ const PEER_TLS: Given = {
   'peer-trusted-ca-file': 'peer-ca.crt',
 };
 
+const streams = { input: undefined, output: new PassThrough(), errorOutput: new PassThrough() };
+
 function serveConfig(flags: Given): ServerConfig {
-  const streams = { input: undefined, output: new PassThrough(), errorOutput: new PassThrough() };
   const settings = readServerSettings({ join: '127.0.0.1:1', listen: '127.0.0.1:2', ...flags }, {});
   return readServeConfig(settings, createTerminal(streams, {}));
 }
@@ -149,6 +148,52 @@ t.test('the same flags configure the same server', async (t) => {
   }
 });
 
+t.test('a member listens on one address and advertises another, as with etcd', async (t) => {
+  const own = { listen: 'kv.test:2', 'client-port': '1' };
+  const served = serveConfig({ ...own, bind: '127.0.0.1:4', 'bind-client': '127.0.0.2:3' });
+  const etcd = await etcdConfig({
+    'initial-advertise-peer-urls': 'http://kv.test:2',
+    'advertise-client-urls': 'http://kv.test:1',
+    'listen-peer-urls': 'http://127.0.0.1:4',
+    'listen-client-urls': 'http://127.0.0.2:3',
+  });
+  t.strictSame([served.bindAddress], etcd.listenPeerUrls);
+  for (const name of ['advertisePeerUrls', 'advertiseClientUrls', 'listenClientUrls'] as const) {
+    t.strictSame(served[name], etcd[name], name);
+  }
+  t.strictSame(serveConfig({ ...own, bind: '127.0.0.1:4' }).listenClientUrls, [
+    { host: '127.0.0.1', port: 1 },
+  ]);
+});
+
+t.test('the same flags generate the same self-signed certificates', async (t) => {
+  for (const [flags, sides, clients, peers] of [
+    [{ 'auto-tls': 'true' }, ['client'], 'https', 'http'],
+    [{ 'peer-auto-tls': 'true' }, ['peer'], 'http', 'https'],
+    [{ 'auto-tls': 'true', 'peer-auto-tls': 'true' }, ['client', 'peer'], 'https', 'https'],
+  ] as const) {
+    const given = { ...flags, 'self-signed-cert-validity': '3', 'tls-min-version': 'TLS1.3' };
+    const etcd = await etcdConfig({
+      ...given,
+      'listen-client-urls': `${clients}://127.0.0.1:1`,
+      'advertise-client-urls': `${clients}://127.0.0.1:1`,
+      'listen-peer-urls': `${peers}://127.0.0.1:2`,
+    });
+    for (const { selfSigned, tls } of [serveConfig(given), etcd]) {
+      t.strictSame(selfSigned, { sides, validYears: 3 });
+      t.equal(tls?.client?.minVersion, clients === 'https' ? 'TLS1.3' : undefined);
+      t.equal(tls?.peer?.skipVerify, peers === 'https' ? true : undefined);
+    }
+  }
+});
+
+t.test('dev ignores the variables of these settings', async (t) => {
+  const configsWith = (variables: Given) =>
+    readDevConfigs(readServerSettings({}, variables), createTerminal(streams, {}));
+  const variables = { KVORUM_BIND: '127.0.0.1:4', KVORUM_AUTO_TLS: 'true' };
+  t.strictSame(configsWith(variables), configsWith({}));
+});
+
 t.test(
   "progress notifications come every 5 seconds, and every 10 minutes with etcd's flags",
   async (t) => {
@@ -166,6 +211,11 @@ t.test('a setting that cannot have its effect stops serve', async (t) => {
     [{ ...TLS, 'client-cert-allowed-hostname': 'a' }, /cannot be enforced/],
     [{ ...TLS, 'peer-client-cert-file': 'dial.crt' }, /^--peer-client-key-file is not given/],
     [{ ...TLS, 'peer-client-key-file': 'dial.key' }, /no effect without --peer-client-cert-file/],
+    [{ ...TLS, 'peer-auto-tls': 'true' }, /^--cert-file cannot be combined with --peer-auto-tls/],
+    [{ 'auto-tls': 'true', 'client-cert-auth': 'true' }, /^--client-cert-auth cannot be combined/],
+    [{ 'peer-auto-tls': 'true', 'peer-cert-allowed-cn': 'a' }, /cannot be combined/],
+    [{ ...TLS, 'self-signed-cert-validity': '2' }, /no effect without --auto-tls or --peer-auto/],
+    [{ 'bind-client': '127.0.0.1:3' }, /^--bind-client needs a client port to advertise/],
     [{ 'log-file-size': '1MB' }, /no effect without --log-file$/],
     [{ 'log-file': 'log', 'log-file-count': '1' }, /no effect without --log-file-size/],
     [{ 'watch-progress-notify-interval': '10ms' }, /from 100 ms/],
