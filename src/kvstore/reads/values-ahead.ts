@@ -16,6 +16,15 @@ const FETCH_BYTES = 4 * 1024 * 1024;
 /** A pair costs at least this many visits: one for its key, and one for its value. */
 const PAIR_VISITS = 2;
 
+/** The state of one walk's fetches. */
+type Ahead = {
+  readonly budget: StepBudget;
+  readonly pairs: PairList;
+  isCold: boolean;
+  /** The keys whose values have been fetched and not read. */
+  keys: readonly Buffer[];
+};
+
 /**
  * Returns the `prepare` of a walk that adds its keys to `pairs`. The first step fetches nothing,
  * because it shows the size of the values, and its own were fetched before the read began.
@@ -25,26 +34,29 @@ export function valuesAhead(
   pairs: PairList,
 ): ((rest: ScanBounds) => Steps<void>) | undefined {
   if (budget.canWait !== true) return undefined;
-  let isCold = false;
-  /** The keys whose values have been fetched and not read. */
-  let keys: Buffer[] = [];
-  return function* (rest) {
-    const { map, limits } = budget.state();
-    isCold ||= pairs.count > 0 && map.isReadingFromDisk();
-    if (!isCold) return;
-    keys = keys.filter((key) => isWithin(rest, key));
-    if (keys.length === 0) {
-      const countMax = Math.min(VALUES_MAX, pairs.countWithin(FETCH_BYTES));
-      const heads: Buffer[] = [];
-      const add = (key: Buffer, record?: Buffer): boolean => {
-        if (record !== undefined) heads.push(headKey(record));
-        return keys.push(key) < countMax;
-      };
-      map.scan(Table.Keys, rest, add, add);
-      yield map.prefetch(Table.Revisions, heads, FetchFor.Scan);
-    }
-    // A list at an old revision also visits deleted keys, whose values are not fetched.
-    const visits = Math.max(COLD_VISITS_MAX, PAIR_VISITS * keys.length);
-    budget.visitsLeft = Math.min(limits.readVisitsMax, visits);
-  };
+  const ahead: Ahead = { budget, pairs, isCold: false, keys: [] };
+  // V8 gives each new generator function a prototype of its own, which slows short lists.
+  return (rest) => fetchValues(ahead, rest);
+}
+
+function* fetchValues(ahead: Ahead, rest: ScanBounds): Steps<void> {
+  const { budget, pairs } = ahead;
+  const { map, limits } = budget.state();
+  ahead.isCold ||= pairs.count > 0 && map.isReadingFromDisk();
+  if (!ahead.isCold) return;
+  const keys = ahead.keys.filter((key) => isWithin(rest, key));
+  ahead.keys = keys;
+  if (keys.length === 0) {
+    const countMax = Math.min(VALUES_MAX, pairs.countWithin(FETCH_BYTES));
+    const heads: Buffer[] = [];
+    const add = (key: Buffer, record?: Buffer): boolean => {
+      if (record !== undefined) heads.push(headKey(record));
+      return keys.push(key) < countMax;
+    };
+    map.scan(Table.Keys, rest, add, add);
+    yield map.prefetch(Table.Revisions, heads, FetchFor.Scan);
+  }
+  // A list at an old revision also visits deleted keys, whose values are not fetched.
+  const visits = Math.max(COLD_VISITS_MAX, PAIR_VISITS * keys.length);
+  budget.visitsLeft = Math.min(limits.readVisitsMax, visits);
 }
