@@ -38,15 +38,16 @@ import { CHECKSUM_BYTES, CorruptionTracker } from './checksum.ts';
 import { fetchPages } from './fetch-pages.ts';
 import { queueKeys } from './fetch-queue.ts';
 import { checkSameFile, identifyFile } from './file-identity.ts';
-import { Gaps, startOf, walkOptions } from './gaps.ts';
+import { Gaps, startOf } from './gaps.ts';
 import { PageFaults } from './page-faults.ts';
 import { MDB_CORRUPTED, META_PAGES } from './pages.ts';
 import { type FullDiskRetry, reserve, transactionBytesMax } from './preallocate.ts';
 import { type LmdbTrees, storedChecksum, TREE_NAMES, type Tree } from './trees.ts';
+import { Walks } from './walks.ts';
 import { estimateFlushBytes, needsWriteBack, withWriteBack } from './write-back.ts';
 import { LmdbWriter } from './writer.ts';
 
-/** Keys skipped by the first probe of a count. For a shorter range, that probe is wasted. */
+/** A probe of a count costs about as much as skipping this many keys, so it skips no fewer. */
 const COUNT_PROBE_KEYS_MIN = 64;
 
 /**
@@ -315,6 +316,7 @@ class View implements ByteMapSnapshot {
   readonly #transaction: Transaction;
   readonly #options: { readonly transaction: Transaction };
   readonly #corruptions: CorruptionTracker;
+  readonly #walks: Walks;
   readonly #gaps: Gaps;
 
   constructor(file: LmdbTrees, transaction: Transaction, corruptions: CorruptionTracker) {
@@ -322,7 +324,8 @@ class View implements ByteMapSnapshot {
     this.#trees = file.trees;
     this.#transaction = transaction;
     this.#options = { transaction };
-    this.#gaps = new Gaps(file, transaction, corruptions);
+    this.#walks = new Walks(file.root, transaction);
+    this.#gaps = new Gaps(file, this.#walks, corruptions);
     this.#corruptions = corruptions;
   }
 
@@ -356,7 +359,7 @@ class View implements ByteMapSnapshot {
     });
   };
 
-  /** LMDB can only count a whole range, so probes of doubling length find where to stop. */
+  /** LMDB can only count a whole range, so probes of growing length find where to stop. */
   readonly countSome = (table: Table, bounds: ScanBounds, countMax: number): PartialCount =>
     readPages(this.#corruptions, () => this.#countSome(table, bounds, countMax));
 
@@ -399,7 +402,7 @@ class View implements ByteMapSnapshot {
   }
 
   #walkOptions(bounds: ScanBounds): RangeOptions {
-    return walkOptions(startOf(bounds), bounds.reverse, this.#transaction);
+    return this.#walks.from(startOf(bounds), bounds.reverse);
   }
 
   /** Verifies that a search for a bound finds its place: a lookup takes the same path. */
@@ -418,7 +421,7 @@ class View implements ByteMapSnapshot {
     if (from !== bounds.from) this.#checkSearch(table, from);
     let count = 0;
     while (Number.isFinite(most)) {
-      const stride = Math.min(count + COUNT_PROBE_KEYS_MIN, most - count);
+      const stride = Math.min(probeKeys(count), most - count);
       if (stride === 0) return { count, rest: from };
       const next = this.#gaps.keyAt(table, from, stride);
       if (next === undefined || (to !== undefined && next.compare(to) >= 0)) break;
@@ -426,8 +429,7 @@ class View implements ByteMapSnapshot {
       from = next;
       count += stride;
     }
-    const rest = { start: from, end: to, transaction: this.#transaction };
-    const restCount = this.#trees[table]!.getKeysCount(rest as RangeOptions);
+    const restCount = this.#trees[table]!.getKeysCount(this.#walks.between(from, to));
     if (to !== undefined) this.#gaps.checkCount(table, from, restCount);
     return { count: count + restCount, rest: undefined };
   }
@@ -495,6 +497,14 @@ class LmdbCursor implements StoredCursor {
     this.value = value;
     return key;
   }
+}
+
+/**
+ * Returns how many keys the next probe of a count skips. The last probe is wasted, so growing with
+ * the square root of the count balances that waste against the number of probes.
+ */
+function probeKeys(count: number): number {
+  return COUNT_PROBE_KEYS_MIN + Math.floor(Math.sqrt(count * COUNT_PROBE_KEYS_MIN));
 }
 
 /** Runs an LMDB read. @throws StoreCorruption instead of an LMDB error */

@@ -15,11 +15,12 @@
  * A check changes no result: it returns, or throws StoreCorruption. Errors of LMDB pass through.
  */
 
-import type { RangeOptions, Transaction } from 'lmdb';
+import type { RangeOptions } from 'lmdb';
 import type { ScanBounds, Table } from '../../../include/kvstore.ts';
 import type { CorruptionTracker } from './checksum.ts';
 import { compareKeys } from './pages.ts';
 import type { LmdbTrees } from './trees.ts';
+import type { Walks } from './walks.ts';
 
 /** The keys of two intact, adjacent records. Undefined stands for an end of the table. */
 type Gap = { readonly below: Buffer | undefined; readonly above: Buffer | undefined };
@@ -27,14 +28,14 @@ type Gap = { readonly below: Buffer | undefined; readonly above: Buffer | undefi
 /** Verifies the gaps between records in one read transaction. */
 export class Gaps {
   readonly #file: LmdbTrees;
-  readonly #transaction: Transaction;
+  readonly #walks: Walks;
   readonly #corruptions: CorruptionTracker;
   /** The last verified gap of each table. A request often misses one key several times. */
   readonly #known: (Gap | undefined)[] = [];
 
-  constructor(file: LmdbTrees, transaction: Transaction, corruptions: CorruptionTracker) {
+  constructor(file: LmdbTrees, walks: Walks, corruptions: CorruptionTracker) {
     this.#file = file;
-    this.#transaction = transaction;
+    this.#walks = walks;
     this.#corruptions = corruptions;
   }
 
@@ -110,7 +111,7 @@ export class Gaps {
    * any. The record is verified, but the search for `from` is not.
    */
   keyAt(table: Table, from: Buffer, offset: number): Buffer | undefined {
-    return this.#verify(table, walkOptions(from, false, this.#transaction, offset), 1)[0];
+    return this.#verify(table, this.#walks.from(from, false, offset), 1)[0];
   }
 
   /** Verifies the last record of a count from a key on, and the one at which the count stopped. */
@@ -119,11 +120,7 @@ export class Gaps {
       this.keyAt(table, from, 0);
       return;
     }
-    const [last, next] = this.#verify(
-      table,
-      walkOptions(from, false, this.#transaction, count - 1),
-      2,
-    );
+    const [last, next] = this.#verify(table, this.#walks.from(from, false, count - 1), 2);
     if (next === undefined) this.#checkEdge(table, false, last);
   }
 
@@ -134,7 +131,7 @@ export class Gaps {
 
   /** Returns the verified gap around a key, given the first record in one direction. */
   #complete(table: Table, key: Buffer, isReverse: boolean, first: Buffer | undefined): Gap {
-    const back = walkOptions(first ?? key, !isReverse, this.#transaction);
+    const back = this.#walks.from(first ?? key, !isReverse);
     back.exclusiveStart ||= first !== undefined;
     const [other] = this.#verify(table, back, 1);
     const gap = isReverse ? { below: first, above: other } : { below: other, above: first };
@@ -147,15 +144,15 @@ export class Gaps {
 
   /** Verifies that a key is a table's last in one direction, or else that the table is empty. */
   #checkEdge(table: Table, isReverse: boolean, key: Buffer | undefined): void {
-    const [edge] = this.#verify(table, walkOptions(undefined, !isReverse, this.#transaction), 1);
+    const [edge] = this.#verify(table, this.#walks.from(undefined, !isReverse), 1);
     if (!isSame(key, edge)) throw this.#misplaced(table);
   }
 
   /** Verifies up to `count` records of a walk, and returns their keys. */
   #verify(table: Table, options: RangeOptions, count: number): Buffer[] {
-    const { trees, lastChecksum } = this.#file;
+    const { probing, lastChecksum } = this.#file;
     const keys: Buffer[] = [];
-    for (const { key, value } of trees[table]!.getRange(options)) {
+    for (const { key, value } of probing[table]!.getRange(options)) {
       this.#corruptions.check(table, key, value, lastChecksum());
       if (keys.push(key) === count) break;
     }
@@ -171,25 +168,6 @@ export class Gaps {
 /** Returns the bound at which a walk begins; undefined if that is an end of the table. */
 export function startOf({ from, to, reverse }: ScanBounds): Buffer | undefined {
   return reverse ? to : from.length === 0 ? undefined : from;
-}
-
-/** Returns the options of a walk to the end of a tree. Only a forward walk includes its start. */
-export function walkOptions(
-  start: Buffer | undefined,
-  reverse: boolean,
-  transaction: Transaction,
-  offset = 0,
-): RangeOptions {
-  // Without `inclusiveEnd`, lmdb-js leaves the lowest possible key, one zero byte, out.
-  const options = {
-    start,
-    reverse,
-    exclusiveStart: reverse,
-    inclusiveEnd: true,
-    offset,
-    transaction,
-  };
-  return options as RangeOptions;
 }
 
 /** Returns whether a walk has left its bounds at a key. */

@@ -52,6 +52,8 @@ export type LmdbTrees = {
   readonly trees: readonly Tree[];
   /** The same trees, but returning lent values (ScanBounds.lends). */
   readonly lending: readonly Tree[];
+  /** The same trees, for checks during a walk, which holds the reusable cursor of its tree. */
+  readonly probing: readonly Tree[];
   /** The format tree. Its records have no checksums. */
   readonly format: Tree;
   /** Returns the stored checksum of the pair that an iterator returned last. */
@@ -180,9 +182,11 @@ function openTrees(path: string, mapBytes: number, noSync = false): LmdbTrees {
     });
     const trees: Tree[] = [];
     const lending: Tree[] = [];
+    const probing: Tree[] = [];
     for (const [table, name] of TREE_NAMES) {
       const own = { name, cache: false, ...copyingEncoding } as const;
       trees[table] = withPooledKeys(root.openDB<Buffer, Buffer>(own));
+      probing[table] = withPooledKeys(root.openDB<Buffer, Buffer>(own));
       const lent = { name, cache: false, ...lendingEncoding } as const;
       lending[table] = withPooledKeys(root.openDB<Buffer, Buffer>(lent));
     }
@@ -192,6 +196,7 @@ function openTrees(path: string, mapBytes: number, noSync = false): LmdbTrees {
       root,
       trees,
       lending,
+      probing,
       format,
       lastChecksum: () => kept.checksum,
       hasChecksums: markChecksummed(root, format, trees),

@@ -62,8 +62,10 @@ t.test('a scan or a count opens few LMDB cursors', async (t) => {
   const map = createLayeredMap(createLmdbBase(path, file, NO_RETRY));
   for (let key = 1_000; key < 3_000; key += 1) map.put(Table.Keys, Buffer.from(`${key}`), VALUE);
   await map.flush();
-  const tree = file.trees[Table.Keys]!;
-  const opened = t.capture(tree, 'getRange', tree.getRange);
+  const captures = [file.trees[Table.Keys]!, file.probing[Table.Keys]!].map((tree) =>
+    t.capture(tree, 'getRange', tree.getRange),
+  );
+  const opened = () => captures.flatMap((calls) => calls());
   const boundsOf = (from: string, to: string, reverse = false) => {
     return { from: Buffer.from(from), to: Buffer.from(to), reverse };
   };
@@ -79,7 +81,7 @@ t.test('a scan or a count opens few LMDB cursors', async (t) => {
   t.same(scan('1600a', '1600b'), { keys: 0, cursors: 2 }, 'within a gap');
   t.same(scan('1600c', '1600d'), { keys: 0, cursors: 0 }, 'within the same gap');
   t.same(map.countSome(Table.Keys, boundsOf('1', '2'), 16_000), { count: 1_000, rest: undefined });
-  t.equal(opened().length, 10, 'three for the first key, five probes, the count and its end');
+  t.equal(opened().length, 11, 'three for the first key, six probes, the count and its end');
   const part = map.countSome(Table.Keys, boundsOf('1', '3'), 1_500);
   t.same(part, { count: 1_500, rest: Buffer.from('2500') });
   await map.close();
