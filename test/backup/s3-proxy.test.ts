@@ -9,6 +9,7 @@ import { type AddressInfo, connect, createServer as createTcpServer } from 'node
 import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { createServer } from 'node:tls';
+import { generateIdentity, identityToRecipient } from 'age-encryption';
 import t from 'tap';
 import { parseLocation } from '../../src/backup/target/location.ts';
 import { openTarget } from '../../src/backup/target/open-target.ts';
@@ -18,6 +19,7 @@ import { Child } from '../support/child.ts';
 import { ProcessCluster } from '../support/cluster/processes.ts';
 import { freePorts } from '../support/free-ports.ts';
 import { clientFlags, ROOT_USER } from '../support/lifecycle/security.ts';
+import { COMMAND } from '../support/program.ts';
 import { skipFileWithout } from '../support/requirements.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { createPeerAuthority } from '../support/tls/issued-peers.ts';
@@ -71,16 +73,19 @@ async function list(endpoint: string, variables: object, stallMsMax = 60_000): P
   return target.list('').finally(() => target.close());
 }
 
-t.test('members back up through the proxy, and reach each other directly', async (t) => {
+t.test('members and commands reach S3 through the proxy, and each other directly', async (t) => {
   const conf = memberPorts.map((port, id) => `${id} ${HOST} ${port}\n`);
   fs.writeFileSync(join(home, 'nodes.conf'), conf.join(''));
   fs.writeFileSync(join(home, 'password'), ROOT_USER.password);
+  const identity = await generateIdentity();
+  fs.writeFileSync(join(home, 'identity'), identity, { mode: 0o600 });
   const target = `s3://backups/prod?endpoint=${secure}`;
   const endpoints = memberPorts.map((port) => `${HOST}:${port}`);
   const cluster = new ProcessCluster(home, endpoints, [
     ...[`--cert-file=${tls.certFile}`, `--key-file=${tls.keyFile}`, '--client-cert-auth'],
     ...[`--trusted-ca-file=${tls.trustedCaFile}`, '--root-password-file=password'],
     ...['--bcrypt-cost=4', `--backup-target=${target}`, '--backup-interval=200ms'],
+    `--backup-recipients=${await identityToRecipient(identity)}`,
   ]);
   t.teardown(() => cluster.close());
   // The last variable makes Node's own default agents use the proxy.
@@ -88,14 +93,41 @@ t.test('members back up through the proxy, and reach each other directly', async
   const nodes = await Promise.all([0, 1].map((id) => cluster.start(id, [], variables)));
   await Promise.any(nodes.map((node) => node.logged('authentication enabled')));
   cluster.clientOptions = { ...ROOT_USER, tls };
-  await cluster.client().put('a', 'through the proxy');
+  const client = cluster.client();
+  await client.put('a', 'through the proxy');
+  const { revision } = await client.put('a-replica', 'old');
 
-  const operator = new Operator(home, variables);
-  const login = clientFlags(cluster.clientOptions).join(' ');
-  await operator.succeed(`backup wait --endpoints=${endpoints} --command-timeout=60s ${login}`);
+  const run = (args: readonly string[], more = {}) =>
+    new Child([...COMMAND, ...args], { environment: { ...variables, ...more } }).outcome();
+  const atCluster = [
+    `--endpoints=${endpoints}`,
+    '--command-timeout=60s',
+    ...clientFlags(cluster.clientOptions),
+  ];
+  t.match(await run(['backup', 'wait', ...atCluster]), { code: 0 });
   await proxy.until(() => requested().length > 0, { what: "a member's request" });
-  const restored = operator.restored(
-    `backup restore ${target}`,
+
+  const decrypt = `--backup-identity-file=${join(home, 'identity')}`;
+  const get = ['get', 'a', `--backup=${target}`, decrypt];
+  t.hasStrict(await run(get), { code: 0, output: 'a\nthrough the proxy\n' });
+  const denied = await run(get, { HTTPS_PROXY: `http://127.0.0.1:${proxyPort}` });
+  t.match(denied, { output: /^$/, errorOutput: /407/ }, 'the command has no way around the proxy');
+
+  await client.delete('a');
+  await client.put('a-replica', 'new');
+  t.match(await run(['backup', 'wait', ...atCluster]), { code: 0 });
+  const from = [target, decrypt, `--revision=${revision}`];
+  t.match(await run(['backup', 'restore-prefix', ...from, '--exact-key=a', ...atCluster]), {
+    code: 0,
+  });
+  const { kvs } = await client.range('a', { prefix: true });
+  t.strictSame(
+    kvs.map(({ value }) => String(value)),
+    ['through the proxy', 'new'],
+  );
+
+  const restored = new Operator(home, variables).restored(
+    `backup restore ${from.join(' ')}`,
     (client) => client.get('a'),
     ROOT_USER,
   );

@@ -5,7 +5,7 @@ import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import t from 'tap';
-import { createCluster, runCommand } from '../../support/cluster/processes.ts';
+import { createCluster, runCommand, startCluster } from '../../support/cluster/processes.ts';
 import { freePorts, listenOnLoopback } from '../../support/free-ports.ts';
 import { ROOT_USER } from '../../support/lifecycle/security.ts';
 
@@ -75,3 +75,15 @@ t.test('a restarted member keeps its certificate', async (t) => {
   t.equal(readFileSync(certificateFile, 'utf8'), before);
   t.match(await atClientPort('get', 'b', login), { code: 0, output: /^b\n2\n$/ });
 });
+
+for (const [flag, tls] of [
+  ['--auto-tls', { skipVerify: true }],
+  ['--peer-auto-tls', undefined],
+] as const) {
+  t.test(`${flag} also works alone`, async (t) => {
+    const pair = await startCluster(t, { size: 2, flags: [flag] });
+    pair.clientOptions = { tls };
+    await pair.client([0]).put('a', '1');
+    t.equal(String((await pair.client([1]).get('a'))?.value), '1');
+  });
+}
