@@ -14,6 +14,8 @@ const SINCE_VERSION = {
   debug: 14,
   /** A member's status has its state (member-state.ts). */
   'member-state': 14,
+  /** Members know Synced, PROPOSED and FOLLOWING (docs/internals/peer-protocol.md). */
+  'one-round-trip': 14,
 };
 
 /** Something that a protocol version added. */

@@ -78,7 +78,7 @@ import type { Observation } from './observation.ts';
 import type { Ancestor, Conflict } from './standing.ts';
 
 /**
- * The number of each frame type. Raft messages use 0x20 to 0x2b (MessageType in include/raft.ts).
+ * The number of each frame type. Raft messages use 0x20 to 0x2c (MessageType in include/raft.ts).
  * An InternalCommand occurs only in log entries.
  */
 export const FrameType = {
@@ -100,6 +100,10 @@ export const FrameType = {
   Committed: 0x0a,
   /** A ClientNotice, which has no response. The frame id is the gateway's connection id. */
   ClientNotice: 0x0b,
+  /** The leader names the entry of the forwarded write that has the frame's id. */
+  Proposed: 0x0c,
+  /** A member names the term in which it follows the leader, before its forwarded requests. */
+  Following: 0x0d,
   Put: 0x10,
   Range: 0x11,
   DeleteRange: 0x12,

@@ -427,6 +427,15 @@ export const COMMITTED_BYTES_MAX = 4 * 1024 * 1024;
 export const READS_WAITING_MAX = 65_536;
 
 /**
+ * Milliseconds after which the next round of reads begins, even if the previous one has not ended.
+ * The reads that arrive meanwhile share a round, which bounds the rounds that a busy member adds.
+ */
+export const READ_ROUND_GAP_MS = 4;
+
+/** Maximum rounds of reads in flight per member. It suffices for a round trip of 128 ms. */
+export const READ_ROUNDS_MAX = 32;
+
+/**
  * Maximum rapid campaigns after the connection to the leader is lost. The member then falls back to
  * its normal election timeout, so fast failover can cost a second but never liveness.
  */

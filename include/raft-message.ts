@@ -6,7 +6,7 @@
  * src/model/raft-message.ts maps between the two layouts.
  */
 
-import type { LogIndex, Message, Ready } from './raft.ts';
+import type { LogIndex, Message, Ready, Term } from './raft.ts';
 
 /**
  * A message between two cores. All types share one shape, so that the code that handles them stays
@@ -22,6 +22,7 @@ export type CoreMessage = Omit<Message, 'index' | 'hint' | 'reject'> & {
   /**
    * The index of the entry whose term is `logTerm`. PreVote, Vote: the candidate's last entry.
    * Append: the entry before `entries`. Snapshot: the last entry that the snapshot covers.
+   * Synced, which has no `logTerm`: the last announced entry.
    */
   readonly logIndex: LogIndex;
   /** Append: `context` sums the entry hashes after this index, up to `logIndex`. */
@@ -41,6 +42,12 @@ export type CoreMessage = Omit<Message, 'index' | 'hint' | 'reject'> & {
   /** Heartbeat: the duration of the requested read lease promise. HeartbeatReply: the given one. */
   readonly promiseMs: number;
 };
+
+/**
+ * A read index, and the term in which it was granted. The index may be one that a leader has only
+ * announced, and that a later leader's log never reaches (src/node/raft/follower-commit.ts).
+ */
+export type ReadPosition = { readonly index: LogIndex; readonly term: Term };
 
 /** A message under construction. */
 export type MutableMessage = { -readonly [Field in keyof CoreMessage]: CoreMessage[Field] };

@@ -217,7 +217,9 @@ export class Network {
     const [first, ...otherListeners] = this.#openListeners();
     this.#tls = otherListeners.find((each) => each.tls?.peer)?.tls ?? first.tls;
     this.#dialer = new PeerDialer(tls, this.#options.openStream, { clock, log });
-    const forwarder = new Forwarder(member, (id, callbacks) => this.#dialLeader(id, callbacks));
+    const forwarder = new Forwarder(member, member.applying.placed, (id, callbacks) =>
+      this.#dialLeader(id, callbacks),
+    );
     this.#forwarder = forwarder;
     member.onApplied = () => forwarder.release();
     const gatewaySecret = secret === undefined ? undefined : Buffer.from(secret);

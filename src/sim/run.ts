@@ -113,7 +113,8 @@ export class Run {
     const generated = generatePlan(this.#random);
     const hasBursts = scenario === undefined && seed % ONE_IN === BURST_SEED;
     const burstWritesMax = hasBursts ? BURST_WRITES_MAX : undefined;
-    const load = { ...generated.load, burstWritesMax, ...scenario?.load };
+    const hasForwarding = scenario === undefined && seed % 2 === 0;
+    const load = { ...generated.load, burstWritesMax, hasForwarding, ...scenario?.load };
     const reads = seed % ONE_IN === LEASE_SEED ? READS_BY_LEASE : {};
     const tailEntriesMax = scenario ? undefined : TAIL_ENTRIES[seed % TAIL_ENTRIES.length];
     this.#plan = { ...generated, ...reads, tailEntriesMax, ...scenario?.plan, load };
@@ -214,6 +215,7 @@ export class Run {
       endpoints: this.cluster.endpoints,
       random: this.#fork(),
       load: this.#plan.load,
+      isForwarded: this.#plan.load.hasForwarding === true && this.#clients.length % 2 === 0,
     });
     this.#clients.push(client);
     return client;

@@ -47,6 +47,7 @@ export const MESSAGE_CATEGORIES: Readonly<Record<MessageType, Category>> = {
   [MessageType.ReadIndexReply]: ['read', true],
   [MessageType.TimeoutNow]: ['hand-over', false],
   [MessageType.Snapshot]: ['entries', false],
+  [MessageType.Synced]: ['heartbeat', false],
 };
 
 /** Returns true for a rejection, which only replies can be. A marked heartbeat wants no reply. */

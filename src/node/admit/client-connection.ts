@@ -12,7 +12,7 @@
 import { NO_NODE } from '../../../include/node.ts';
 import { ConnectionRole, ErrorCode, FrameType, KvorumError } from '../../../include/rpc.ts';
 import { decodeClientNotice } from '../../rpc/codecs/clients.ts';
-import { decodeCancel, decodeForward } from '../../rpc/codecs/connection.ts';
+import { decodeCancel, decodeFollowing, decodeForward } from '../../rpc/codecs/connection.ts';
 import { bypassesClientTls } from '../../rpc/connections/check-tls-role.ts';
 import type { Connection } from '../../rpc/connections/connection.ts';
 import type { Member } from '../member/member.ts';
@@ -78,6 +78,10 @@ export function serveClient(
     }
     if (type === FrameType.Forward) {
       responder.wantsForwarding = decodeForward(buffer, start, end);
+      return;
+    }
+    if (type === FrameType.Following && responder.follower !== undefined) {
+      responder.follower.term = decodeFollowing(buffer, start, end);
       return;
     }
     if (type === FrameType.ClientNotice) {

@@ -6,7 +6,7 @@
  */
 
 import type { Identity, Principal } from '../../../include/kvstore.ts';
-import { type LogIndex, NO_NODE, type NodeId, Role } from '../../../include/node.ts';
+import { NO_NODE, Role } from '../../../include/node.ts';
 import {
   ANONYMOUS,
   CLIENT_INFLIGHT_MAX,
@@ -22,7 +22,7 @@ import {
   supports,
 } from '../../../include/rpc.ts';
 import { isWriteType } from '../../rpc/codecs/command.ts';
-import { writeCommitted, writeError, writeRedirect } from '../../rpc/codecs/connection.ts';
+import { writeError, writeRedirect } from '../../rpc/codecs/connection.ts';
 import { beginReply } from '../../rpc/codecs/reply.ts';
 import { isOrdered } from '../../rpc/codecs/request-columns.ts';
 import type { Connection } from '../../rpc/connections/connection.ts';
@@ -31,14 +31,13 @@ import type { FrameWriter } from '../../rpc/frames/writer.ts';
 import { type AuditTrail, ConnectionAudit } from '../audit/connection-audit.ts';
 import type { Clients } from '../clients/clients.ts';
 import type { MemberLoop } from '../member/options.ts';
-import { commitIndex } from '../raft/raft.ts';
-import { announceCommit } from '../raft/replicate.ts';
 import type { ReadServer } from '../read/read-server.ts';
 import { type Responder, withFixedPrincipal } from '../respond/responder.ts';
 import { describeRejection } from '../standing/conflicts.ts';
 import type { Standing } from '../standing/standing.ts';
 import { ClientAccounting } from './client-accounting.ts';
 import { ClientMemory } from './client-memory.ts';
+import { FollowerConnection } from './follower-connection.ts';
 import type { Forwarder } from './forwarder.ts';
 import type { Joiner } from './joiner.ts';
 import type { Forwarded } from './leader-connection.ts';
@@ -87,9 +86,9 @@ export class ClientResponder implements Responder {
     respond: (id, reply) => this.#writeReply(id, reply, isWriteType(reply.type)),
     reject: (id, code, detail) => this.#writeError(id, code, detail),
   };
-  /** The member at the other end; NO_NODE for a client. */
-  readonly #peerId: NodeId;
-  #commitSent: LogIndex = 0;
+  /** The member at the other end; undefined for a client. */
+  readonly follower: FollowerConnection | undefined;
+  readonly onProposed: Responder['onProposed'];
   readonly #chain = new WriteChain();
 
   constructor(
@@ -103,12 +102,14 @@ export class ClientResponder implements Responder {
     this.#member = member;
     this.#parts = parts;
     this.#forwarder = forwarder;
-    this.#peerId = hello?.role === ConnectionRole.Member ? hello.nodeId : NO_NODE;
+    const isMember = hello?.role === ConnectionRole.Member && hello.nodeId !== NO_NODE;
+    this.follower = isMember ? new FollowerConnection(member, connection, hello) : undefined;
+    this.onProposed = this.follower?.onProposed;
     this.connection = connection;
     this.accounting = new ClientAccounting(parts.clients, connection);
     this.memory = new ClientMemory(parts.clients, member.options.clock, connection);
     this.hasRoom = this.memory.hasRoom;
-    if (this.#peerId !== NO_NODE) this.memory.release();
+    if (isMember) this.memory.release();
     this.audit = trail && new ConnectionAudit(trail, connection.remote);
   }
 
@@ -148,7 +149,7 @@ export class ClientResponder implements Responder {
   ): Responder {
     // The leader forwards nothing, and uses an unverified claim only to name a slow request's user.
     const keepsClaim =
-      this.isGateway || (this.#peerId !== NO_NODE && this.#member.raft.role === Role.Leader);
+      this.isGateway || (this.follower !== undefined && this.#member.raft.role === Role.Leader);
     const caller = { principal, claimed: keepsClaim ? claimed : undefined, from };
     return withFixedPrincipal(this, caller);
   }
@@ -179,7 +180,7 @@ export class ClientResponder implements Responder {
   /** Records a session's write. Returns false if it could pass an earlier one (write-chain.ts). */
   admitInOrder({ sessionHeader, command }: OnceCommand): boolean {
     // The connection of a gateway or a member carries the writes of unrelated clients.
-    if (this.isGateway || this.#peerId !== NO_NODE || !isOrdered(command)) return true;
+    if (this.isGateway || this.follower !== undefined || !isOrdered(command)) return true;
     if (supports(this.connection.hello?.version ?? 0, 'ordered-writes')) return true;
     return this.#chain.admit(sessionHeader, this.#member.raft.term);
   }
@@ -209,7 +210,7 @@ export class ClientResponder implements Responder {
   /** Sends a response. Safe to call after the connection has closed. */
   respond(id: number, reply: Reply, isWrite = false): void {
     this.audit?.responded(id, reply);
-    if (this.#peerId !== NO_NODE) this.#sendCommit();
+    this.follower?.sendCommit();
     this.#writeReply(id, reply, isWrite);
   }
 
@@ -263,7 +264,7 @@ export class ClientResponder implements Responder {
   /** @param limitId the rate limit that a gateway's request has met */
   reject(id: number, code: ErrorCode, detail: string | undefined, limitId?: number): void {
     this.audit?.rejected(id, code);
-    if (this.#peerId !== NO_NODE) this.#sendCommit();
+    this.follower?.sendCommit();
     this.#writeError(id, code, detail, limitId);
   }
 
@@ -283,16 +284,5 @@ export class ClientResponder implements Responder {
     this.begin(id);
     this.accounting.chargeResponse(id, 0);
     writeRedirect(this.connection.writer, id, to);
-  }
-
-  /** Tells a forwarding member which index to apply before it passes on the next responses. */
-  #sendCommit(): void {
-    const { raft } = this.#member;
-    const index = commitIndex(raft);
-    if (index === this.#commitSent) return;
-    this.#commitSent = index;
-    writeCommitted(this.connection.writer, index);
-    announceCommit(raft, this.#peerId);
-    this.#member.schedulePump();
   }
 }

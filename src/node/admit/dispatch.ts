@@ -156,8 +156,9 @@ function admit(
 
   if (isServedHere) {
     if (path === 'write') return member.writes.queue.add(responder, id, data, request as Write);
-    if (path === 'read') return startRead(member, responder, id, request as ReadRequest);
-    return handleDirect(client, responder, id, request as DirectRequest);
+    if (path === 'direct') return handleDirect(client, responder, id, request as DirectRequest);
+    const confirmedIndex = client.responder.follower?.confirmedIndex();
+    return startRead(member, responder, id, request as ReadRequest, confirmedIndex);
   }
   if (client.responder.forwarderToLeader() && member.cluster.membership.record(leader)) {
     const replyType = request.type === FrameType.Once ? request.command.type : request.type;

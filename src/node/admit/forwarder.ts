@@ -6,6 +6,11 @@
  * sent with it. A member therefore serves every write that it has acknowledged, also to
  * serializable reads and to watches that start at the current revision.
  *
+ * If this member can commit a write by itself (raft/follower-commit.ts), the leader first names its
+ * entry. A successful apply of that entry then answers the client, and the leader's response only
+ * ends the request. That response remains the outcome in every other case: a rejection, an entry
+ * that is lost or arrives in a snapshot, or one that is applied before the leader has named it.
+ *
  * Limits: WRITES_WAITING_MAX requests and `heldWritesBytesMax`, beyond which the heaviest client
  * gets TooManyRequests. A response that is held for MEMBER_TIMEOUT_MS becomes TimedOut.
  */
@@ -14,6 +19,7 @@ import {
   type LogIndex,
   MEMBER_TIMEOUT_MS,
   type NodeId,
+  type Term,
   WRITES_WAITING_MAX,
 } from '../../../include/node.ts';
 import { CLOSE_LINGER_MS, ERRORS, ErrorCode, FrameType, Retry } from '../../../include/rpc.ts';
@@ -22,6 +28,7 @@ import { heldWritesBytesMax } from '../../base/memory.ts';
 import { Ring } from '../../base/ring.ts';
 import { isWriteType } from '../../rpc/codecs/command.ts';
 import { CONNECTION_TICK_MS } from '../../rpc/connections/limits.ts';
+import type { PlacedWrite, PlacedWrites } from '../apply/write-replies.ts';
 import type { MemberLoop } from '../member/options.ts';
 import {
   type Forwarded,
@@ -38,6 +45,9 @@ type Held = {
   readonly deadlineMs: number;
 };
 
+/** A write whose entry the leader has named. */
+type Placed = PlacedWrite & { readonly index: LogIndex; isAnswered: boolean };
+
 /** Forwards one member's requests to the leader. */
 export class Forwarder {
   /** Dials any member in the Member role. */
@@ -47,6 +57,8 @@ export class Forwarder {
   /** A former leader's connection stays open until it has answered its requests. */
   readonly #connections = new Map<NodeId, LeaderConnection>();
   readonly #held = new Ring<Held>();
+  readonly #placedByIndex: PlacedWrites;
+  readonly #placed = new Map<Forwarded, Placed>();
   readonly #bytesMax: number;
   #count = 0;
   #sizeBytes = 0;
@@ -54,8 +66,9 @@ export class Forwarder {
   #ticker: Timer | undefined;
   #onIdle: (() => void) | undefined;
 
-  constructor(member: MemberLoop, dial: LeaderConnectionOwner['dial']) {
+  constructor(member: MemberLoop, placed: PlacedWrites, dial: LeaderConnectionOwner['dial']) {
     this.#member = member;
+    this.#placedByIndex = placed;
     this.#bytesMax = heldWritesBytesMax(member.options.limits);
     this.dial = dial;
     this.#owner = {
@@ -63,6 +76,8 @@ export class Forwarder {
       secret: () => member.store.auth.secret(),
       onOutcome: (forwarded, outcome, index) => this.#receive(forwarded, outcome, index),
       onEnded: (leader) => void this.#connections.delete(leader),
+      termUnder: (leader) => (member.raft.leader === leader ? member.raft.term : 0),
+      onProposed: (...proposed) => this.#place(...proposed),
     };
   }
 
@@ -103,6 +118,33 @@ export class Forwarder {
     for (const connection of [...this.#connections.values()]) connection.close();
   }
 
+  #place(forwarded: Forwarded, leader: NodeId, index: LogIndex, term: Term): void {
+    const placed: Placed = {
+      leader,
+      index,
+      term,
+      isAnswered: false,
+      respond: (reply) => {
+        if (placed.isAnswered || this.#member.isCorrupt || reply.type !== forwarded.replyType)
+          return;
+        placed.isAnswered = true;
+        forwarded.responder.respond(forwarded.id, reply);
+      },
+    };
+    this.#placed.set(forwarded, placed);
+    this.#placedByIndex.set(index, placed);
+  }
+
+  /** Stops waiting for a write's entry. Returns whether its apply has answered the client. */
+  #unplace(forwarded: Forwarded): boolean {
+    const placed = this.#placed.get(forwarded);
+    if (placed === undefined) return false;
+    this.#placed.delete(forwarded);
+    // A later leader may have given the index to another write.
+    if (this.#placedByIndex.get(placed.index) === placed) this.#placedByIndex.delete(placed.index);
+    return placed.isAnswered;
+  }
+
   #receive(forwarded: Forwarded, outcome: Outcome, index: LogIndex): void {
     if (!mayChangeState(forwarded, outcome) || this.#hasReached(index)) {
       return this.#respond(forwarded, outcome);
@@ -126,11 +168,14 @@ export class Forwarder {
     }
   }
 
-  #respond({ responder, id, data }: Forwarded, outcome: Outcome): void {
+  #respond(forwarded: Forwarded, outcome: Outcome): void {
+    const { responder, id, data } = forwarded;
     this.#count -= 1;
     this.#sizeBytes -= data.length;
-    if ('code' in outcome) responder.reject(id, outcome.code, outcome.detail);
-    else responder.respond(id, outcome);
+    if (!this.#unplace(forwarded)) {
+      if ('code' in outcome) responder.reject(id, outcome.code, outcome.detail);
+      else responder.respond(id, outcome);
+    }
     if (this.#count === 0) this.#onIdle?.();
   }
 

@@ -6,7 +6,7 @@
  * Lease keep-alive and time-to-live requests are linearizable reads that only the leader serves.
  */
 
-import { READS_WAITING_MAX, Role } from '../../../include/node.ts';
+import { type LogIndex, READS_WAITING_MAX, Role } from '../../../include/node.ts';
 import { type Command, ErrorCode, FrameType, type OnceCommand } from '../../../include/rpc.ts';
 import { countServed } from '../../base/served-count.ts';
 import { Cell, isHold } from '../../model/admission-table.ts';
@@ -56,12 +56,17 @@ export function handleRead(
     member.cluster.standing.hold(responder, id, () => handleRead(member, responder, id, request));
 }
 
-/** Serves an admitted read: at once if it may be stale, otherwise after a ReadIndex round. */
+/**
+ * Serves an admitted read: at once if it may be stale, otherwise once the leader is confirmed.
+ *
+ * @param confirmedIndex the read index, if the member that forwards the read has confirmed it
+ */
 export function startRead(
   member: Member,
   responder: Responder,
   id: number,
   request: ReadRequest,
+  confirmedIndex?: LogIndex,
 ): void {
   const { term } = member.raft;
   if (readsClientData(request)) countServed();
@@ -71,7 +76,9 @@ export function startRead(
   } else if (member.reads.count >= READS_WAITING_MAX) {
     responder.reject(id, ErrorCode.TooManyRequests, undefined);
   } else {
-    member.reads.add({ responder, id, request, term, receivedMs: member.options.clock.nowMs() });
+    const read = { responder, id, request, term, receivedMs: member.options.clock.nowMs() };
+    if (confirmedIndex === undefined) member.reads.add(read);
+    else member.reads.addConfirmed(read, confirmedIndex);
     member.schedulePump();
   }
 }

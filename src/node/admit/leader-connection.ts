@@ -10,7 +10,7 @@
  */
 
 import { PIPELINE_WORK_MAX, REQUEST_WORK } from '../../../include/fairness.ts';
-import type { LogIndex, NodeId } from '../../../include/node.ts';
+import type { LogIndex, NodeId, Term } from '../../../include/node.ts';
 import {
   type AsRequest,
   CLIENT_INFLIGHT_MAX,
@@ -20,9 +20,16 @@ import {
   LoginMethod,
   type Reply,
   type RequestType,
+  supports,
 } from '../../../include/rpc.ts';
 import { FairQueue, Flow } from '../../base/fair-queue.ts';
-import { decodeCommitted, decodeError, writePing } from '../../rpc/codecs/connection.ts';
+import {
+  decodeCommitted,
+  decodeError,
+  decodeProposed,
+  writeFollowing,
+  writePing,
+} from '../../rpc/codecs/connection.ts';
 import { putEnvelopeHeader } from '../../rpc/codecs/login.ts';
 import { decodeReply } from '../../rpc/codecs/reply.ts';
 import { writeRequest } from '../../rpc/codecs/request.ts';
@@ -61,6 +68,10 @@ export type LeaderConnectionOwner = {
   /** Receives an outcome, and the index that includes its effects; 0 if it had none. */
   readonly onOutcome: (forwarded: Forwarded, outcome: Outcome, index: LogIndex) => void;
   readonly onEnded: (leader: NodeId) => void;
+  /** Returns the term in which this member follows `leader` now, or 0 if it does not. */
+  readonly termUnder?: (leader: NodeId) => Term;
+  /** Receives the entry of a write, before its outcome. */
+  readonly onProposed?: (forwarded: Forwarded, leader: NodeId, index: LogIndex, term: Term) => void;
 };
 
 /** A request that waits for the connection. Clients take turns. */
@@ -86,6 +97,7 @@ export class LeaderConnection {
   #lastId = 0;
   #login: 'none' | 'sent' | 'accepted' = 'none';
   #commitIndex: LogIndex = 0;
+  #termSent: Term = 0;
 
   constructor(leader: NodeId, owner: LeaderConnectionOwner) {
     this.#leader = leader;
@@ -160,6 +172,7 @@ export class LeaderConnection {
       writeRequest(writer, LOGIN_ID, { type: FrameType.Login, body });
       this.#login = 'sent';
     }
+    this.#sendTerm();
     this.#lastId = (this.#lastId % (LOGIN_ID - 1)) + 1;
     try {
       writer.begin(FrameType.As, this.#lastId);
@@ -174,11 +187,24 @@ export class LeaderConnection {
     }
   }
 
+  /** The next request has arrived by now, so this term confirms the leader for it. */
+  #sendTerm(): void {
+    const { writer, hello } = this.#connection;
+    const term = this.#owner.termUnder?.(this.#leader) ?? 0;
+    if (term === this.#termSent || !supports(hello!.version, 'one-round-trip')) return;
+    this.#termSent = term;
+    writeFollowing(writer, term);
+  }
+
   readonly #onFrame: OnFrame = (_connection, type, id, buffer, start, end) => {
     if (type === FrameType.Committed) this.#commitIndex = decodeCommitted(buffer, start, end);
     if (id === LOGIN_ID) this.#login = type === FrameType.Reply ? 'accepted' : 'none';
     const sent = this.#sent.get(id);
     if (sent === undefined) return;
+    if (type === FrameType.Proposed) {
+      const { index, term } = decodeProposed(buffer, start, end);
+      return this.#owner.onProposed?.(sent.forwarded, this.#leader, index, term);
+    }
     // Decode first: a malformed response closes the connection, which then fails the request.
     const outcome = this.#outcomeOf(sent, type, buffer, start, end);
     this.#sentBytes -= sent.forwarded.data.length;

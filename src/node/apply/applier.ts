@@ -198,6 +198,7 @@ export class Applier {
     const outcome = this.#execute(command, term, proposal);
     this.#notifyLessor(command, outcome);
     const hasResponded = proposal !== undefined && replies.settle(proposal, outcome);
+    if (replies.placed.size > 0) replies.settlePlaced(entry, command, outcome);
     // The hash must start from the current state.
     if (command.type === FrameType.HashCheck) maintenance.beginCheck(index);
     this.#setApplied(entry);

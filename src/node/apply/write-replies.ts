@@ -9,8 +9,14 @@ import {
   type V2Result,
   type WriteResult,
 } from '../../../include/kvstore.ts';
-import type { Entry } from '../../../include/node.ts';
-import { ErrorCode, FrameType, type Reply, type ReplyHeader } from '../../../include/rpc.ts';
+import type { Entry, LogIndex, NodeId, Term } from '../../../include/node.ts';
+import {
+  ErrorCode,
+  FrameType,
+  type LoggedCommand,
+  type Reply,
+  type ReplyHeader,
+} from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
 import { checkV2Path } from '../../kvstore/auth/check-access.ts';
@@ -38,6 +44,16 @@ export function outcomeOf(result: ApplyResult, isTxnDeleting = false): Outcome {
   if ('isInProgress' in result) return { kind: 'deleting', revision: result.revision };
   return { kind: isTxnDeleting ? 'txn-deleting' : 'done', result };
 }
+
+/** A write that this member has forwarded, and for which the leader of `term` has an entry. */
+export type PlacedWrite = {
+  readonly leader: NodeId;
+  readonly term: Term;
+  readonly respond: (reply: Reply) => void;
+};
+
+/** Such writes by the index of their entry. Their forwarder adds and removes them. */
+export type PlacedWrites = Map<LogIndex, PlacedWrite>;
 
 /** What WriteReplies needs from its member. */
 export type WriteRepliesOptions = {
@@ -74,6 +90,7 @@ type WaitingTxn = { readonly proposal: Proposal; readonly result: WriteResult };
 
 /** The responses to one member's proposals. */
 export class WriteReplies {
+  readonly placed: PlacedWrites = new Map();
   readonly #options: WriteRepliesOptions;
   #compactions: PhysicalCompaction[] = [];
   #deletions: WaitingDeletion[] = [];
@@ -110,6 +127,20 @@ export class WriteReplies {
         return !waits;
       }
     }
+  }
+
+  /** Answers the forwarded write of an entry, if there is one and it has succeeded at once. */
+  settlePlaced({ index, term }: Entry, logged: LoggedCommand, outcome: Outcome): void {
+    const placed = this.placed.get(index);
+    if (placed?.term !== term || outcome.kind !== 'done') return;
+    const { result } = outcome;
+    const command = unwrapCommand(logged);
+    // Only the leader knows the user from whom a v2 result may have to be hidden.
+    if (isInternal(command) || 'v2' in result) return;
+    // The client gets the same response as from the leader.
+    const head = { ...this.#options.member.header(result.revision), nodeId: placed.leader };
+    const body = handlerOf(command).reply(head, result);
+    if (body !== false) placed.respond({ type: command.type, body } as Reply);
   }
 
   /**

@@ -4,7 +4,7 @@ import { CATCH_UP_GATHER_MS } from '../../../include/kvstore.ts';
 import { unlessCorrupt } from '../../kvstore/halt-on-corruption.ts';
 import { Applier } from '../apply/applier.ts';
 import { BackgroundRemoval } from '../apply/background-removal.ts';
-import { WriteReplies } from '../apply/write-replies.ts';
+import { type PlacedWrites, WriteReplies } from '../apply/write-replies.ts';
 import type { Membership } from '../membership/membership.ts';
 import { CacheInvalidator } from '../respond/cache-invalidator.ts';
 import { WatchNotifier } from '../respond/watch-notifier.ts';
@@ -17,6 +17,7 @@ import type { WritePath } from './write-path.ts';
 /** Everything that follows a commit. */
 export type Applying = {
   readonly applier: Applier;
+  readonly placed: PlacedWrites;
   readonly removal: BackgroundRemoval;
   readonly installer: SnapshotInstaller;
   readonly watchNotifier: WatchNotifier;
@@ -89,5 +90,5 @@ export function createApplying(
       schedulePump();
     });
   });
-  return { applier, removal, installer, watchNotifier, invalidateCaches };
+  return { applier, placed: replies.placed, removal, installer, watchNotifier, invalidateCaches };
 }

@@ -24,6 +24,7 @@ import {
   READS_WAITING_MAX,
   Role,
   type SnapshotMeta,
+  type Term,
   WRITE_WAIT_MAX_MS,
 } from '../../../include/node.ts';
 import {
@@ -43,6 +44,7 @@ import { encodeCommand } from '../../rpc/codecs/command.ts';
 import { Clients } from '../clients/clients.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import * as core from '../raft/raft.ts';
+import { readRoundDelayMs } from '../raft/read-index.ts';
 import { announceIfIdle } from '../raft/replicate.ts';
 import { LongReads } from '../read/long-reads.ts';
 import { type Read, ReadIndexQueue } from '../read/read-index-queue.ts';
@@ -98,7 +100,10 @@ export class Member implements MemberLoop {
   #newestTicket = 0;
   #isPumpScheduled = false;
   #isReadRejected = false;
-  #isCatchUpReadPending = false;
+  /** The term in which the catch-up read was requested, until that is rejected. */
+  #catchUpTerm: Term | undefined;
+  /** Runs while reads wait for the gap between two rounds. */
+  #readRoundTimer: Timer | undefined;
   /** The leader's latest round of reads and keep-alives. They wait for this member too. */
   #leaderRound = 0;
   #isStopped = false;
@@ -208,6 +213,7 @@ export class Member implements MemberLoop {
     this.ticker.stop();
     this.#outgoing.stop();
     this.#progressTimer?.cancel();
+    this.#readRoundTimer?.cancel();
     cluster.firstElection.stop();
     cluster.standing.rejectHeld(Number.POSITIVE_INFINITY, ErrorCode.Stopped, undefined);
     this.clients.turns.close();
@@ -374,6 +380,7 @@ export class Member implements MemberLoop {
       }
       this.options.transport.flush();
       this.ticker.plan();
+      this.#planReadRound();
     } catch (cause) {
       this.options.onFatal(cause);
     }
@@ -427,20 +434,35 @@ export class Member implements MemberLoop {
   }
 
   #processAllReady(): void {
+    const { raft } = this;
     this.#isReadRejected = false;
-    const needsRead = this.cluster.standing.needsReadIndex && !this.#isCatchUpReadPending;
-    if (needsRead && this.raft.leader !== NO_NODE) {
-      this.#isCatchUpReadPending = true;
-      core.readIndex(this.raft, CATCH_UP_READ);
+    const needsRead = this.cluster.standing.needsReadIndex && this.#catchUpTerm === undefined;
+    if (needsRead && raft.leader !== NO_NODE) {
+      this.#catchUpTerm = raft.term;
+      core.readIndex(raft, CATCH_UP_READ);
     }
-    for (;;) {
+    // The WAL records a snapshot only once it is installed, and later entries must follow that.
+    while (!this.isInstalling) {
       // Do not retry a rejected round in the same pump, because nothing would have changed.
-      const round = this.#isReadRejected ? 0 : this.reads.beginRound();
-      if (round > 0) core.readIndex(this.raft, round);
-      // The WAL records a snapshot only once it is installed, and later entries must follow that.
-      if (this.isInstalling || !core.hasReady(this.raft)) return;
-      this.#processReady(core.ready(this.raft));
+      const isRoundDue = this.reads.hasQueued && !this.#isReadRejected;
+      if (isRoundDue && readRoundDelayMs(raft) === 0) {
+        core.readIndex(raft, this.reads.beginRound(raft.term));
+      }
+      if (!core.hasReady(raft)) return;
+      this.#processReady(core.ready(raft));
     }
+  }
+
+  /** Schedules a pump for reads that wait only for time to pass. A tick would take too long. */
+  #planReadRound(): void {
+    const hasReads = this.reads.hasQueued || this.raft.reads.open.length > 0;
+    if (!hasReads || this.#readRoundTimer !== undefined || this.#isStopped) return;
+    const delayMs = readRoundDelayMs(this.raft);
+    if (delayMs === 0 || delayMs === Number.POSITIVE_INFINITY) return;
+    this.#readRoundTimer = this.options.clock.after(Math.ceil(delayMs), () => {
+      this.#readRoundTimer = undefined;
+      this.schedulePump();
+    });
   }
 
   #processReady(ready: CoreReady): void {
@@ -470,11 +492,11 @@ export class Member implements MemberLoop {
     applying.applier.add(ready.committed);
     this.latency.committed(ready.committed);
     for (const grant of ready.reads) {
-      this.reads.grant(grant);
-      cluster.standing.handleReadIndex(grant.index);
+      if (grant.id !== CATCH_UP_READ) this.reads.grant(grant);
+      else cluster.standing.handleReadIndex({ index: grant.index, term: this.#catchUpTerm! });
     }
     for (const round of ready.readsRefused) {
-      if (round === CATCH_UP_READ) this.#isCatchUpReadPending = false;
+      if (round === CATCH_UP_READ) this.#catchUpTerm = undefined;
       else this.#rejectRound(round);
     }
     for (const wanted of ready.snapshotsWanted) this.#outgoing.send(wanted.to);

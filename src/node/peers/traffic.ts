@@ -12,7 +12,7 @@ import { packedRejectOf } from '../../model/raft-message.ts';
 const SLOTS_PER_TYPE = 4;
 const REJECTED_SLOT = 2;
 const FIRST_TYPE = MessageType.PreVote;
-const TYPES = MessageType.Snapshot - FIRST_TYPE + 1;
+const TYPES = MessageType.Synced - FIRST_TYPE + 1;
 
 /** Counts the messages of one member. */
 export class Traffic {

@@ -97,6 +97,7 @@ export class Proposer {
         receivedMs: clock.nowMs(),
       };
       proposals.add(proposal, this.#failOverwritten);
+      responder.onProposed?.(id, command);
     } else if (errorCode === ErrorCode.NotLeader) redirect(responder, id);
     else responder.reject(id, errorCode, undefined);
     return errorCode === 0;

@@ -3,6 +3,7 @@
  * has it on disk. Earlier entries are committed with it (thesis 3.6.2, figure 3.7).
  *
  * The leader counts towards the majority like any member, only for entries that it has synced.
+ * A follower can apply the same rule to itself and the leader (follower-commit.ts).
  */
 
 import type { LogIndex } from '../../../include/node.ts';

@@ -22,8 +22,8 @@
  *
  * Lost follower. Safety does depend on this hint, so the caller must give it. The follower may
  * restart from an older copy of its data. The hint takes it out of the Replicate state
- * (progress.ts), so its ReadIndex requests stop confirming the leader (isConfirmedBy in
- * read-index.ts).
+ * (progress.ts), so its ReadIndex requests stop confirming the leader (isMajorityWith in
+ * follower-commit.ts).
  *
  * Cluster start. Members that can reach a majority need not wait out a timeout for a leader that
  * does not exist: electSoon uses the same ranks and bounds. If a leader does exist, it sends a
@@ -63,7 +63,7 @@ export function reportMessagesDropped(raft: Raft, id: NodeId): void {
   raft.lostPeers.delete(id);
   if (raft.role !== Role.Leader) {
     // A ReadIndex request may have been dropped. Reject its reads now, not after their timeout.
-    if (raft.leader === id && raft.reads.running.length > 0) rejectRunningReads(raft);
+    if (raft.leader === id) rejectRunningReads(raft);
     return;
   }
   const progress = raft.progress.get(id);

@@ -154,6 +154,11 @@ function checkLeader(raft: Raft): void {
     sizeBytes,
   );
   for (const progress of raft.progress.values()) checkProgress(progress, lastIndexOf(log));
+  assert(
+    raft.announcedIndex <= writes.persistedIndex,
+    'a leader announces only synced entries',
+    raft.announcedIndex,
+  );
   // A leader that is being removed has no progress record of its own.
   const match = raft.progress.get(raft.id)?.match ?? 0;
   assert(

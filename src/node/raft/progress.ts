@@ -55,6 +55,10 @@ export type Progress = {
   isReadingDisk: boolean;
   /** The commit index last sent. */
   commitSent: LogIndex;
+  /** The last entry for which one of its clients waits (follower-commit.ts). */
+  awaitedIndex: LogIndex;
+  /** The last entry whose sync the leader has announced to it. */
+  announcedIndex: LogIndex;
   /**
    * An AppendReply has arrived since the last periodic heartbeat. If none has, the heartbeat's
    * reply can trigger a resend (handleHeartbeatReply in step-leader.ts).
@@ -96,6 +100,8 @@ export function createProgress(
     isAppendOwed: false,
     isReadingDisk: false,
     commitSent: 0,
+    awaitedIndex: 0,
+    announcedIndex: 0,
     hasReplied: false,
     isActive: false,
     readEcho: 0,
@@ -116,6 +122,8 @@ export function resetProgress(progress: Progress, lastIndex: LogIndex): void {
   progress.isProbeSent = false;
   progress.isAppendOwed = false;
   progress.commitSent = 0;
+  progress.awaitedIndex = 0;
+  progress.announcedIndex = 0;
   progress.hasReplied = false;
   progress.isActive = false;
   progress.readEcho = 0;

@@ -10,7 +10,7 @@
  *   every TICK_MS             tick(raft); may be batched, up to the count that ticksToDue returns
  *   a request arrives         propose(raft, type, data), readIndex(raft, id),
  *                             transferLeader(raft, id), changeConfiguration(raft, target)
- *   before any input          setTime(raft, nowMs), if read leases are enabled
+ *   before any input          setTime(raft, nowMs), for read leases and overlapping read rounds
  *   a peer introduces itself  setDirectoryClaim(raft, id, claim): the data directory it runs from
  *                             raiseFloor(raft, index, term): the last entry that it has committed
  *   its data conflicts        withdraw(raft): this member leaves Raft for the rest of its run
@@ -32,9 +32,10 @@
  * *caller* drives the core; in a server, that is the member loop (member/member.ts).
  *
  * Further reading: step.ts (incoming messages), role.ts (role transitions), election.ts,
- * step-leader.ts and step-follower.ts with replicate.ts and commit.ts (replication), membership.ts
- * (membership changes), read-index.ts, read-lease.ts, transfer.ts, hints.ts, ready.ts. The state is
- * in state.ts, log.ts, configurations.ts, progress.ts and writes.ts.
+ * step-leader.ts and step-follower.ts with replicate.ts, commit.ts and follower-commit.ts
+ * (replication), membership.ts (membership changes), read-index.ts, read-lease.ts, transfer.ts,
+ * hints.ts, ready.ts. The state is in state.ts, log.ts, configurations.ts, progress.ts and
+ * writes.ts.
  *
  * docs/internals/raft.md lists the departures from the thesis. Most defend against disks that lose
  * data: incarnations.ts, directory-claim.ts, data-loss.ts, floor.ts and log-comparison.ts.

@@ -13,6 +13,7 @@ import type { CoreReady, Entry, HardState, LogIndex, SnapshotMeta } from '../../
 import { COMMITTED_BYTES_MAX, NO_ENTRIES, Role } from '../../../include/node.ts';
 import { advanceOwnMatch } from './commit.ts';
 import { countOwnVote } from './election.ts';
+import { announceAwaited, commitAnnounced } from './follower-commit.ts';
 import { boundSlice, lastIndexOf, sliceLog, termAt } from './log.ts';
 import { continueChange, isChangeDue } from './membership.ts';
 import { isReadRoundDue, startReadRound } from './read-index.ts';
@@ -89,7 +90,10 @@ export function ready(raft: Raft): CoreReady {
  */
 export function persisted(raft: Raft, writeNumber: number): void {
   finishWrites(raft.writes, writeNumber);
-  if (raft.role === Role.Leader) advanceOwnMatch(raft);
+  if (raft.role === Role.Leader) {
+    advanceOwnMatch(raft);
+    announceAwaited(raft);
+  } else if (raft.role === Role.Follower) commitAnnounced(raft);
   else countOwnVote(raft);
 }
 

@@ -124,5 +124,7 @@ function enterRole(raft: Raft, role: Role, reason: string): void {
 function setLeader(raft: Raft, leader: NodeId): void {
   if (raft.leader === leader) return;
   raft.leader = leader;
+  raft.announcedIndex = 0;
+  raft.matchedIndex = 0;
   raft.outbox.events.push({ kind: 'leader', leader, term: raft.term });
 }

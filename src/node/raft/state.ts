@@ -49,17 +49,25 @@ export type PendingRead = {
   readonly id: number;
 };
 
+/** Reads that wait for one confirmation of the leader. */
+export type ReadRound = {
+  readonly sequence: number;
+  readonly reads: readonly PendingRead[];
+  /** On a leader: the read index, which was current when the round began. */
+  readonly index: LogIndex;
+};
+
 /** A member's pending reads; see read-index.ts. */
 export type Reads = {
   /** The latest round's number. It starts at random, so reuse after a restart is improbable. */
   sequence: number;
-  /** Reads requested since the running round began. */
+  /** When the latest round began, on the clock of ReadLease. */
+  startedMs: number;
+  /** Reads requested since the latest round began. */
   open: PendingRead[];
-  /** The reads of the running round; empty if no round is running. */
-  running: PendingRead[];
-  /** On a leader: the commit index when the round began. */
-  runningIndex: LogIndex;
-  /** On a follower: how long it has waited for the leader's reply. */
+  /** The rounds in flight, oldest first. */
+  readonly running: ReadRound[];
+  /** On a follower: how long it has waited for the leader's next reply. */
   runningTicks: number;
 };
 
@@ -172,6 +180,11 @@ export type Raft = {
   /** The latest position that a peer has reported as committed (floor.ts). */
   floor: { readonly index: LogIndex; readonly term: Term };
 
+  /** The last entry whose sync the current leader has announced (follower-commit.ts). */
+  announcedIndex: LogIndex;
+  /** On a follower: the last entry that an Append of the current leader has confirmed. */
+  matchedIndex: LogIndex;
+
   /** On a leader: the index of its first entry; reads wait until that is committed (thesis 6.4). */
   termStartIndex: LogIndex;
   /** Set by the owner: returns the data of a leader's first entry, or undefined for none. */
@@ -242,6 +255,8 @@ export function createRaft(options: RaftOptions): Raft {
     isAwaitingPeers: false,
     isDiverged: false,
     floor: { index: 0, term: 0 },
+    announcedIndex: 0,
+    matchedIndex: 0,
     termStartIndex: 0,
     termStartData: undefined,
     uncommittedBytes: 0,
@@ -378,7 +393,7 @@ function createReads(settings: RaftSettings): Reads {
   // Start at random, so that a late reply from before a restart cannot match a new read. Starting
   // points are 2^20 rounds apart and below 2^51, which leaves room to count within a safe integer.
   const sequence = settings.randomBelow(2 ** 31) * 2 ** 20;
-  return { sequence, open: [], running: [], runningIndex: 0, runningTicks: 0 };
+  return { sequence, startedMs: 0, open: [], running: [], runningTicks: 0 };
 }
 
 function createLease(options: ReadLeaseOptions = NO_LEASE): ReadLease {

@@ -24,6 +24,7 @@ import {
 } from './configurations.ts';
 import { checkAcknowledged, checkCommitted, markDiverged } from './data-loss.ts';
 import { CONTEXT_TRANSFER, startElection } from './election.ts';
+import { handleSynced } from './follower-commit.ts';
 import {
   appendEntry,
   commitTo,
@@ -72,6 +73,9 @@ export function stepFollower(
         handleReadIndexReply(raft, message);
       }
       return;
+    case MessageType.Synced:
+      handleSynced(raft, message.logIndex);
+      return;
     case MessageType.TimeoutNow:
       if (mayCampaign(raft))
         startElection(raft, 'the leader transferred leadership', CONTEXT_TRANSFER);
@@ -113,6 +117,7 @@ function handleAppend(raft: Raft, message: CoreMessage): void {
   const lastNewIndex = message.logIndex + message.entries.length;
   // Entries after this Append are not known to match. They may be a former leader's.
   commitTo(log, Math.min(message.commit, lastNewIndex));
+  raft.matchedIndex = Math.max(raft.matchedIndex, lastNewIndex);
   // Committed entries match every leader's (thesis 3.6). Acknowledging them all saves a resend.
   acknowledge(raft, Math.max(lastNewIndex, log.commitIndex));
 }

@@ -51,7 +51,7 @@ export function stepLeader(raft: Raft, message: CoreMessage): void {
       handleHeartbeatReply(raft, progress, message);
       return;
     case MessageType.ReadIndex:
-      handleReadIndex(raft, progress, message);
+      handleReadIndex(raft, message);
       return;
   }
 }

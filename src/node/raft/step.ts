@@ -73,6 +73,7 @@ function dispatch(raft: Raft, message: CoreMessage, snapshot: SnapshotMeta | und
       return;
     case MessageType.TimeoutNow:
     case MessageType.ReadIndexReply:
+    case MessageType.Synced:
       // From anyone but the leader, TimeoutNow would break the promises behind its read lease.
       if (raft.role !== Role.Follower || raft.leader !== message.from) return;
       stepFollower(raft, message, undefined);

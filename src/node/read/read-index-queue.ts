@@ -5,8 +5,9 @@
  *
  * A keep-alive may leave its round once that is granted, without waiting for the store.
  *
- * Reads that arrive during a round share the next one. A node thus has at most one round in flight,
- * and its cost is spread over all of those reads.
+ * Reads that arrive between the starts of two rounds share the second one, and so its cost. The
+ * Raft core decides when a round may start (raft/read-index.ts). A read that a follower has
+ * forwarded needs none, if that follower's request confirms the leader.
  *
  *   gathering --readIndex--> asked --grant--> granted, in order of index --applied--> answered
  */
@@ -15,13 +16,13 @@ import {
   type LogIndex,
   MEMBER_TIMEOUT_MS,
   type ReadGrant,
+  type ReadPosition,
   type Term,
 } from '../../../include/node.ts';
 import { ErrorCode, FrameType, type Requests } from '../../../include/rpc.ts';
-import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
-import { Ring } from '../../base/ring.ts';
 import type { RequestWith } from '../../rpc/codecs/request-table.ts';
+import { isReadCovered } from '../raft/read-index.ts';
 import type { Responder } from '../respond/responder.ts';
 
 /** A request that is served from the store, after a ReadIndex round or immediately. */
@@ -45,10 +46,10 @@ export type Read = {
 export type ReadStage = { readonly requestedMs?: number; readonly grantedMs?: number };
 
 /** Reads that share a read index. */
-export type Round = Required<ReadStage> & {
-  readonly index: LogIndex;
-  readonly reads: readonly Read[];
-};
+export type Round = Required<ReadStage> & ReadPosition & { readonly reads: readonly Read[] };
+
+/** A round that waits for its read index. The core grants it in its term, or not at all. */
+type InFlight = { readonly term: Term; readonly requestedMs: number; reads: Read[] };
 
 /** A granted round that waits for the store. */
 type Granted = Omit<Round, 'reads'> & {
@@ -61,11 +62,14 @@ type Granted = Omit<Round, 'reads'> & {
 export class ReadIndexQueue {
   readonly #clock: Pick<Clock, 'nowMs'>;
   #queued: Read[] = [];
-  #inFlight: Read[] = [];
+  /** By their numbers, oldest first. */
+  readonly #inFlight = new Map<number, InFlight>();
   #round = 0;
-  #isInFlight = false;
-  #requestedMs = 0;
-  readonly #granted = new Ring<Granted>();
+  /** The forwarded reads of this event-loop iteration, which share the latest of their indexes. */
+  #confirmed: Read[] = [];
+  #confirmedAt: ReadPosition = { index: 0, term: 0 };
+  /** In order of index. */
+  #granted: Granted[] = [];
   #count = 0;
 
   constructor(clock: Pick<Clock, 'nowMs'>) {
@@ -83,44 +87,64 @@ export class ReadIndexQueue {
     this.#queued.push(read);
   }
 
+  /** Adds a read that has its index already. Call `grantConfirmed` before reads are served. */
+  addConfirmed(read: Read, index: LogIndex): void {
+    this.#count += 1;
+    this.#confirmed.push(read);
+    this.#confirmedAt = { index, term: read.term };
+  }
+
+  /** Grants the reads of `addConfirmed` as one round. */
+  grantConfirmed(): void {
+    if (this.#confirmed.length === 0) return;
+    const { index, term } = this.#confirmedAt;
+    this.#grant(index, { term, requestedMs: this.#clock.nowMs(), reads: this.#confirmed });
+    this.#confirmed = [];
+  }
+
+  /** Whether reads are waiting for a round to start. */
+  get hasQueued(): boolean {
+    return this.#queued.length > 0;
+  }
+
   /** Whether reads are waiting for a round and none is in flight. */
   get isRoundDue(): boolean {
-    return !this.#isInFlight && this.#queued.length > 0;
+    return this.hasQueued && this.#inFlight.size === 0;
   }
 
-  /** When the round in flight began, or infinity if there is none. */
+  /** When the oldest round in flight began, or infinity if there is none. */
   get inFlightSinceMs(): number {
-    return this.#isInFlight ? this.#requestedMs : Number.POSITIVE_INFINITY;
+    if (this.#inFlight.size === 0) return Number.POSITIVE_INFINITY;
+    return this.#inFlight.values().next().value!.requestedMs;
   }
 
-  /** Begins a round when one is due; returns its number, or 0 for none. */
-  beginRound(): number {
-    if (!this.isRoundDue) return 0;
+  /** Begins a round in the member's current term. Returns its number, or 0 if no read waits. */
+  beginRound(term: Term): number {
+    if (!this.hasQueued) return 0;
     this.#round += 1;
-    this.#isInFlight = true;
-    this.#requestedMs = this.#clock.nowMs();
-    this.#inFlight = this.#queued;
+    this.#inFlight.set(this.#round, {
+      term,
+      requestedMs: this.#clock.nowMs(),
+      reads: this.#queued,
+    });
     this.#queued = [];
     return this.#round;
   }
 
   /** Records a round's read index. Ignores grants for abandoned rounds. */
-  grant(grant: ReadGrant): void {
-    if (!this.#isInFlight || grant.id !== this.#round) return;
-    this.#granted.push({
-      index: grant.index,
-      requestedMs: this.#requestedMs,
-      grantedMs: this.#clock.nowMs(),
-      reads: this.#inFlight,
-    });
-    this.#endRound();
+  grant({ id, index }: ReadGrant): void {
+    const round = this.#inFlight.get(id);
+    if (round === undefined) return;
+    this.#inFlight.delete(id);
+    this.#grant(index, round);
   }
 
   /** Moves the reads of a failed round into the next one. */
-  requeue(round: number): void {
-    if (!this.#isInFlight || round !== this.#round) return;
-    this.#queued = this.#inFlight.concat(this.#queued);
-    this.#endRound();
+  requeue(id: number): void {
+    const round = this.#inFlight.get(id);
+    if (round === undefined) return;
+    this.#inFlight.delete(id);
+    this.#queued = round.reads.concat(this.#queued);
   }
 
   /** Removes and returns the reads that are not in a round yet. */
@@ -131,10 +155,10 @@ export class ReadIndexQueue {
     return taken;
   }
 
-  /** Removes and returns the oldest round whose index has been applied, if there is one. */
-  takeReady(applied: LogIndex): Round | undefined {
-    const oldest = this.#granted.peek();
-    if (oldest === undefined || oldest.index > applied) return undefined;
+  /** Removes and returns the first round that the applied entries cover, if there is one. */
+  takeReady(applied: ReadPosition): Round | undefined {
+    const oldest = this.#granted[0];
+    if (oldest === undefined || !isReadCovered(oldest, applied)) return undefined;
     this.#granted.shift();
     this.#count -= oldest.reads.length;
     return oldest;
@@ -142,8 +166,7 @@ export class ReadIndexQueue {
 
   /** Returns whether keep-alives granted by `grantedByMs` are waiting and not yet offered. */
   hasKeepAlives(grantedByMs: number): boolean {
-    for (let slot = 0; slot < this.#granted.count; slot += 1) {
-      const round = this.#granted.at(slot)!;
+    for (const round of this.#granted) {
       if (round.grantedMs > grantedByMs) break;
       round.hasKeepAlives ??= round.reads.some(isKeepAlive);
       if (round.hasKeepAlives) return true;
@@ -156,8 +179,7 @@ export class ReadIndexQueue {
    * @param respond returns whether it answered the keep-alive; if not, that stays in its round
    */
   offerKeepAlives(index: LogIndex, respond: (read: Read, round: Round) => boolean): void {
-    for (let slot = 0; slot < this.#granted.count; slot += 1) {
-      const round = this.#granted.at(slot)!;
+    for (const round of this.#granted) {
       if (round.index > index) return;
       if (round.hasKeepAlives === false) continue;
       round.hasKeepAlives = false;
@@ -181,24 +203,23 @@ export class ReadIndexQueue {
         else onExpired(read, stage);
       };
     this.#queued = removeExpired(this.#queued, nowMs, expireAt({}));
-    this.#inFlight = removeExpired(
-      this.#inFlight,
-      nowMs,
-      expireAt({ requestedMs: this.#requestedMs }),
-    );
-    for (let count = this.#granted.count; count > 0; count -= 1) {
-      const granted = this.#granted.shift();
-      assert(granted !== undefined, 'the queue holds every element that it counts');
-      const reads = removeExpired(granted.reads, nowMs, expireAt(granted));
-      if (reads.length > 0) this.#granted.push({ ...granted, reads });
+    this.#confirmed = removeExpired(this.#confirmed, nowMs, expireAt({}));
+    for (const [id, round] of this.#inFlight) {
+      round.reads = removeExpired(round.reads, nowMs, expireAt({ requestedMs: round.requestedMs }));
+      // Abandon a round that has no reads left, because its grant may have been lost.
+      if (round.reads.length === 0) this.#inFlight.delete(id);
     }
-    // Abandon a round that has no reads left, because its grant may have been lost.
-    if (this.#isInFlight && this.#inFlight.length === 0) this.#endRound();
+    for (const round of this.#granted) {
+      round.reads = removeExpired(round.reads, nowMs, expireAt(round));
+    }
+    this.#granted = this.#granted.filter(({ reads }) => reads.length > 0);
   }
 
-  #endRound(): void {
-    this.#inFlight = [];
-    this.#isInFlight = false;
+  #grant(index: LogIndex, { term, requestedMs, reads }: InFlight): void {
+    const round = { index, term, requestedMs, grantedMs: this.#clock.nowMs(), reads };
+    // A forwarded read's index may be later than that of a round that was still in flight.
+    const slot = this.#granted.findLastIndex((earlier) => earlier.index <= index) + 1;
+    this.#granted.splice(slot, 0, round);
   }
 }
 

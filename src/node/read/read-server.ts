@@ -5,7 +5,7 @@
  * be served earlier, if no unapplied entry changes its lease. A serializable read never waits.
  */
 
-import type { Entry, LogIndex } from '../../../include/node.ts';
+import type { Entry, LogIndex, ReadPosition } from '../../../include/node.ts';
 import { ErrorCode, FrameType } from '../../../include/rpc.ts';
 import type { Clock } from '../../base/clock.ts';
 import { unlessCorrupt } from '../../kvstore/halt-on-corruption.ts';
@@ -51,6 +51,8 @@ export type ReadServerOptions = {
  * decoding that backlog twice, which is not worth it for a short one.
  */
 const KEEP_ALIVE_WAIT_MS = 50;
+
+const END_OF_LOG: ReadPosition = { index: Number.POSITIVE_INFINITY, term: 0 };
 
 /** Serves the reads of one member. */
 export class ReadServer {
@@ -106,10 +108,12 @@ export class ReadServer {
   /** Serves the reads that are due, and steps the long ones. Returns whether work remains. */
   run(): boolean {
     const { store, longReads } = this.#context;
+    const { queue } = this.#options;
     // A halted store applies no more entries, so release all granted reads to be rejected.
-    const index = store.isHalted() ? Number.POSITIVE_INFINITY : store.applied().index;
+    const applied = store.isHalted() ? END_OF_LOG : store.applied();
+    queue.grantConfirmed();
     for (;;) {
-      const round = this.#options.queue.takeReady(index);
+      const round = queue.takeReady(applied);
       if (round === undefined) break;
       this.#serveRound(round);
     }

@@ -7,7 +7,13 @@
  */
 
 import type { Principal } from '../../../include/kvstore.ts';
-import type { ErrorCode, ForwardedPrincipal, Redirect, Reply } from '../../../include/rpc.ts';
+import type {
+  ErrorCode,
+  ForwardedPrincipal,
+  LoggedCommand,
+  Redirect,
+  Reply,
+} from '../../../include/rpc.ts';
 import type { FrameWriter } from '../../rpc/frames/writer.ts';
 import type { Caller } from '../clients/caller.ts';
 
@@ -27,6 +33,8 @@ export type Responder = FlowControl & {
   readonly hasRoom?: ((sizeBytes: number) => boolean) | undefined;
   /** Creates a writer for EncodedPairs. Defined only if `respond` encodes before it returns. */
   readonly sideWriter?: (() => FrameWriter) | undefined;
+  /** Called when a write has become the log's last entry. Defined only for a member's request. */
+  readonly onProposed?: ((id: number, command: LoggedCommand) => void) | undefined;
   /** Sends the response to a successful request. @param isWrite whether an entry produced it */
   readonly respond: (id: number, reply: Reply, isWrite?: boolean) => void;
   /** Sends an error. `code` shows whether the request failed or its outcome is unknown. */
@@ -63,6 +71,7 @@ export function withFixedPrincipal(
     accounting: responder.accounting,
     hasRoom: responder.hasRoom,
     sideWriter: responder.sideWriter,
+    onProposed: responder.onProposed,
     isGone: (id) => responder.isGone(id),
     isFull: () => responder.isFull(),
     respond: (id, reply, isWrite) => responder.respond(id, reply, isWrite),

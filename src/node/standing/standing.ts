@@ -27,6 +27,7 @@ import {
   NO_NODE,
   type NodeId,
   READS_WAITING_MAX,
+  type ReadPosition,
 } from '../../../include/node.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
@@ -35,6 +36,7 @@ import { isDiskFullError } from '../../base/errors.ts';
 import { Ring } from '../../base/ring.ts';
 import type { Transport } from '../peers/transport.ts';
 import * as core from '../raft/raft.ts';
+import { isReadCovered } from '../raft/read-index.ts';
 import type { Responder } from '../respond/responder.ts';
 import { isBlank, isUnusedAfter } from './client-data.ts';
 import { CONFLICT_REMEDY, describeConflict } from './conflicts.ts';
@@ -92,6 +94,8 @@ export class Standing {
   #awaitsAdmission: boolean;
   /** An index that the store must reach, of a later configuration; or 0. */
   #awaitedIndex: LogIndex = 0;
+  /** The first read index after a restart, until the store covers it. */
+  #awaitedRead: ReadPosition | undefined;
   /** The commit index at the start, until the store has reached it or has halted; then 0. */
   #replayEndIndex: LogIndex = 0;
   /** The member was restarted, and has not been granted a read index since. */
@@ -167,11 +171,15 @@ export class Standing {
 
   /** Whether the store may lack writes that this member has served, or a change of members. */
   get isBehind(): boolean {
-    const awaitsIndex = this.#awaitedIndex > 0 || this.#replayEndIndex > 0;
+    const awaitsIndex = this.#awaitsEntries || this.#replayEndIndex > 0;
     const awaitsLeader = this.#awaitsAdmission || this.#restartedAfter !== undefined;
     // A restored store skips its revision ahead at the first leader's first entry.
     const awaitsSkip = this.#options.store.isSkipPending();
     return this.#conflict === undefined && (awaitsLeader || awaitsIndex || awaitsSkip);
+  }
+
+  get #awaitsEntries(): boolean {
+    return this.#awaitedIndex > 0 || this.#awaitedRead !== undefined;
   }
 
   /** Whether the member needs a read index to learn how far it must catch up. */
@@ -259,17 +267,16 @@ export class Standing {
     this.#awaitedIndex = Math.max(this.#awaitedIndex, index);
   }
 
-  /** Takes note of a read index. The first one after a restart says how far to catch up. */
-  handleReadIndex(index: LogIndex): void {
-    if (!this.#needsReadIndex) return;
+  /** Takes the read index that says how far to catch up after a restart. */
+  handleReadIndex(read: ReadPosition): void {
     this.#needsReadIndex = false;
     this.#restartedAfter = undefined;
-    this.awaitIndex(index);
+    this.#awaitedRead = read;
   }
 
   /** Records a clean stop, unless the store may still lack writes from before a crash. */
   noteStop(lastIndex: LogIndex): void {
-    if (this.#restartedAfter === 'crash' || this.#awaitedIndex > 0) return;
+    if (this.#restartedAfter === 'crash' || this.#awaitsEntries) return;
     const { directory, store } = this.#options;
     directory.noteStop({ appliedIndex: store.applied().index, lastIndex });
   }
@@ -350,8 +357,11 @@ export class Standing {
   #checkProgress(): void {
     const { raft, store } = this.#options;
     // The held requests read the store, so an admission that is only in the log is not enough.
-    const { index, configuration } = store.applied();
+    const applied = store.applied();
+    const { index, configuration } = applied;
     if (index >= this.#awaitedIndex) this.#awaitedIndex = 0;
+    if (this.#awaitedRead && isReadCovered(this.#awaitedRead, applied))
+      this.#awaitedRead = undefined;
     if (index >= this.#replayEndIndex || store.isHalted()) this.#replayEndIndex = 0;
     if (!this.#awaitsAdmission) return;
     const record = core.incarnationRecord(configuration, raft.id);

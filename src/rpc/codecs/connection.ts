@@ -1,6 +1,6 @@
 /**
  * Codecs for connection-level frames: HELLO, ERROR, CANCEL, REDIRECT, FORWARD, COMMITTED,
- * PING, PONG.
+ * PROPOSED, FOLLOWING, PING, PONG.
  * Byte tables: docs/internals/protocol.md#handshake, #control-frames.
  */
 
@@ -183,6 +183,27 @@ export function writeCommitted(writer: FrameWriter, index: number): void {
 
 /** Reads the index in a COMMITTED frame. @throws KvorumError FrameMalformed */
 export const decodeCommitted = decoderOf(f.u64('commit index'));
+
+/** Writes a PROPOSED frame, which names the entry of forwarded request `id`. */
+export function writeProposed(writer: FrameWriter, id: number, index: number, term: number): void {
+  writer.begin(FrameType.Proposed, id);
+  writer.u64(index);
+  writer.u64(term);
+  writer.end();
+}
+
+/** Reads the body of a PROPOSED frame. @throws KvorumError FrameMalformed */
+export const decodeProposed = decoderOf(f.record({ index: f.u64('index'), term: f.u64('term') }));
+
+/** Writes a FOLLOWING frame, with the term in which the sender follows the receiver, or 0. */
+export function writeFollowing(writer: FrameWriter, term: number): void {
+  writer.begin(FrameType.Following, 0);
+  writer.u64(term);
+  writer.end();
+}
+
+/** Reads the term in a FOLLOWING frame. @throws KvorumError FrameMalformed */
+export const decodeFollowing = decoderOf(f.u64('term'));
 
 /**
  * Writes a PING frame.

@@ -33,7 +33,7 @@ const ENTRY_TYPE_MAX: number = EntryType.Configuration;
 
 /** Returns whether a frame of this type is a Raft message. */
 export function isMessageType(type: number): boolean {
-  return type >= MessageType.PreVote && type <= MessageType.TimeoutNow;
+  return type >= MessageType.PreVote && type <= MessageType.Synced && type !== MessageType.Snapshot;
 }
 
 /** Writes a message as one frame. */

@@ -10,6 +10,7 @@ import {
   type Configuration,
   FaultKind,
   type LogRetention,
+  MessageType,
   NodeFault,
   type NodeId,
   type ReadMode,
@@ -446,6 +447,7 @@ export class SimNode {
     const receive = member.receive.bind(member);
     member.receive = (message) => {
       world.trace.line(host.name, () => formatMessage(message));
+      if (message.type === MessageType.Synced) world.counters.count('sync announced');
       receive(message);
       recordRejections(this.options.rejections, member.raft, message);
     };

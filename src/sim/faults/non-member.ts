@@ -84,6 +84,7 @@ export function forgeMessages(raft: Raft, term: number): CoreMessage[] {
     { type: MessageType.Append, index, logTerm, commit: index + 1, entries: [entry] },
     { type: MessageType.Heartbeat, commit: index },
     { type: MessageType.TimeoutNow },
+    { type: MessageType.Synced, index: index + 1 },
     { type: MessageType.ReadIndex },
   ];
   const empty = { index: 0, logTerm: 0, commit: 0, context: 0, reject: false, hint: 0 };

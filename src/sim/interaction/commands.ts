@@ -15,6 +15,7 @@
  *   cut 1,2 / cut 1-2 / heal                isolates members / partitions two / heals all
  *   crash 1 / start 1                       unsynced writes are lost / restarts from the disk
  *   propose 1 a b / read 1 7 8 / transfer 1 2 / compact 1 5
+ *   await 1 2                               tells leader 1 that a client of 2 awaits its last entry
  *   trim 1 entries=2 catch-up=5000          compacts the log of member 1 to these limits
  *   lost 2 1 / unreachable 1 2              tells member 2 that its connection to 1 broke
  *   send-snapshot 1 2                       member 1 sends 2 a snapshot, requested or not
@@ -38,6 +39,7 @@ import {
   TransferResult,
 } from '../../../include/node.ts';
 import { unpackMessage } from '../../model/raft-message.ts';
+import { awaitLastEntry } from '../../node/raft/follower-commit.ts';
 import {
   changeConfiguration,
   compact,
@@ -158,6 +160,8 @@ export const COMMANDS: ReadonlyMap<string, Command> = new Map(
       return [];
     },
     propose: proposeAll,
+    await: (session, args) =>
+      awaitLastEntry(firstMember(session, args).raft, secondNumber(args)) ? [] : ['Declined'],
     read: (session, args) => {
       const member = firstMember(session, args);
       for (const id of args.positional.slice(1)) readIndex(member.raft, Number(id));

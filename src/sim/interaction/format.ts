@@ -74,6 +74,8 @@ export function formatMessage(message: CoreMessage): string {
     }
     case MessageType.ReadIndexReply:
       return `${head} read=${context}${refused}${reject ? '' : ` index=${message.readIndex}`}`;
+    case MessageType.Synced:
+      return `${head} index=${logIndex}`;
     case MessageType.Snapshot:
       return `${head} snapshot=${logIndex}/${logTerm}`;
     default:

@@ -73,6 +73,7 @@ const MESSAGES: Readonly<Record<MessageType, string>> = {
   [MessageType.ReadIndexReply]: 'a read index',
   [MessageType.TimeoutNow]: 'an order to campaign',
   [MessageType.Snapshot]: 'a snapshot',
+  [MessageType.Synced]: 'the announcement of a sync',
 };
 
 /**

@@ -40,6 +40,11 @@ export const LESSONS: readonly SceneTitle[] = [
     summary: 'The leader confirms its leadership with a majority before it serves a read.',
   },
   {
+    name: 'follower-commit',
+    title: 'A commit at a follower',
+    summary: 'The leader announces its sync, so a follower commits a round trip earlier.',
+  },
+  {
     name: 'snapshot',
     title: 'Snapshots',
     summary: 'A follower that needs compacted entries catches up from a snapshot.',

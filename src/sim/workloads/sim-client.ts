@@ -7,8 +7,11 @@ import type { CallOptions, Client } from '../../../include/client.ts';
 import { KvorumError } from '../../../include/rpc.ts';
 import { createRandom, type Random } from '../../base/random.ts';
 import { createClient } from '../../client/create-client.ts';
+import { writeForward } from '../../rpc/codecs/connection.ts';
+import type { OpenStream } from '../../rpc/connections/dial.ts';
 import type { Action, History, Operation } from '../checks/history.ts';
 import { formatAction } from '../checks/history.ts';
+import { bytesOf } from '../faults/frames.ts';
 import { EventKind, type Host, type Process } from '../world/host.ts';
 import type { HostClock } from '../world/host-clock.ts';
 import type { SimNetwork } from '../world/network.ts';
@@ -32,6 +35,8 @@ export type SimClientOptions = {
   readonly endpoints: readonly string[];
   readonly random: Random;
   readonly load: Load;
+  /** Its requests are forwarded, as a gateway's are, instead of redirected. */
+  readonly isForwarded: boolean;
 };
 
 /** The workload of each client in a run. */
@@ -49,6 +54,8 @@ export type Load = {
   readonly paddingBytes: number;
   /** The most writes in a burst (burst-workload.ts); no bursts if undefined. */
   readonly burstWritesMax?: number | undefined;
+  /** Every other client has its requests forwarded. */
+  readonly hasForwarding?: boolean | undefined;
 };
 
 /** A simulated client. */
@@ -66,12 +73,13 @@ export class SimClient {
     const { world, network, host, time, endpoints, random, load } = options;
     this.options = options;
     this.process = world.spawn(host);
+    const dial = network.dialerFor(this.process);
     this.client = createClient(
       { endpoints, requestTimeoutMs: load.requestTimeoutMs, ...ROOT_CREDENTIALS },
       {
         clock: time.clockOf(this.process),
         random: createRandom(random.below(2 ** 32)),
-        openStream: network.dialerFor(this.process),
+        openStream: options.isForwarded ? withForwarding(dial) : dial,
       },
     );
   }
@@ -195,4 +203,13 @@ export class SimClient {
       if (!(error instanceof KvorumError)) throw error;
     }
   }
+}
+
+/** Sends FORWARD on each connection as soon as the node has answered its HELLO. */
+function withForwarding(dial: OpenStream): OpenStream {
+  return (...place) => {
+    const socket = dial(...place);
+    socket.once('data', () => socket.write(bytesOf((writer) => writeForward(writer, true))));
+    return socket;
+  };
 }

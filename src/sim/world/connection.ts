@@ -45,7 +45,7 @@ export type Packet = {
 
 /** The range of frame types that are Raft messages. */
 const RAFT_TYPE_MIN = 0x20;
-const RAFT_TYPE_MAX = 0x2b;
+const RAFT_TYPE_MAX = 0x2c;
 
 /** Maximum milliseconds until data held back by a partition is retransmitted. */
 const RESEND_MS = 200;

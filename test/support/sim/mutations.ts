@@ -195,7 +195,7 @@ export const MUTATIONS: ReadonlyMap<string, MutationHooks> = new Map<string, Mut
     {
       started: ({ member: { reads } }) => {
         const takeReady = reads.takeReady.bind(reads);
-        reads.takeReady = () => takeReady(Number.POSITIVE_INFINITY);
+        reads.takeReady = () => takeReady({ index: Number.POSITIVE_INFINITY, term: 0 });
       },
     },
   ],

@@ -48,7 +48,7 @@ const STALLED_FOLLOWER: Fault = {
 /** Three members whose clients send bursts, and often move the leader. */
 export const WRITE_ORDER_SCENARIO: Scenario = {
   plan: { nodeCount: 3, spareCount: 0, changePauseMs: undefined, faultPauseMs: 1_000 },
-  load: { burstWritesMax: 30, adminRequestOneIn: 15, watchers: 1 },
+  load: { burstWritesMax: 30, adminRequestOneIn: 15, watchers: 1, hasForwarding: true },
   faults: [OVERLOAD, STALLED_FOLLOWER, 'kill', 'freeze', 'partition', 'reset connections'],
 };
 

@@ -4,11 +4,13 @@ import { Duplex } from 'node:stream';
 import t, { type Test } from 'tap';
 import type { Client, ClientOptions } from '../../../../include/client.ts';
 import { NO_LOG } from '../../../../include/log.ts';
+import { MessageType } from '../../../../include/node.ts';
 import { ErrorCode, FrameType } from '../../../../include/rpc.ts';
 import { createSystemClock } from '../../../../src/base/clock.ts';
 import { createRandom } from '../../../../src/base/random.ts';
 import { createClient } from '../../../../src/client/create-client.ts';
 import { MemberClient } from '../../../../src/internal-client/member-client.ts';
+import { LeaderConnection } from '../../../../src/node/admit/leader-connection.ts';
 import { type OpenStream, openTcp } from '../../../../src/rpc/connections/dial.ts';
 import { createMemoryPair } from '../../../../src/rpc/connections/memory-pair.ts';
 import {
@@ -178,4 +180,72 @@ t.test('a client that cannot reach the leader writes through a follower', async 
     await client.put('a', value, { prevKv: true });
   }
   t.pass('it returns to the leader once it can');
+});
+
+/** Keeps a member from hearing of acknowledgements, and returns the function that ends that. */
+function dropAcknowledgements(member): () => void {
+  const receive = member.receive.bind(member);
+  member.receive = (message) => message.type === MessageType.AppendReply || receive(message);
+  return () => {
+    member.receive = receive;
+  };
+}
+
+t.test('a follower answers writes of keys and leases before the leader commits', async (t) => {
+  const cluster = await start(t);
+  const { member: leader } = cluster.nodes.get(0)!;
+  const client = relayedTo(t, cluster, 1);
+  const { revision } = await client.put('a', 'old');
+  await cluster.client([0]).get('a');
+  const restore = dropAcknowledgements(leader);
+
+  const put = await client.put('a', 'new', { prevKv: true });
+  t.match(put, { nodeId: 0, revision: revision + 1, prevKv: { value: Buffer.from('old') } });
+  t.match(await client.txn({ then: [{ put: 'b', value: '' }] }), { succeeded: true });
+  t.match(await client.delete('b'), { deleted: 1 });
+  const { id } = await client.grantLease(60);
+  await client.revokeLease(id);
+  t.equal(leader.store.revision(), revision, 'the leader has applied none of them');
+
+  const ended: string[] = [];
+  const waiting = Object.entries({
+    rejection: client.put('a', '', { lease: id }).catch(({ code }) => code),
+    role: client.addRole('ann').then(() => 'added'),
+    read: cluster
+      .client([0])
+      .get('a')
+      .then((pair) => String(pair?.value)),
+    keepAlive: client.leaseTimeToLive(id).then(({ ttlSeconds }) => ttlSeconds),
+  }).map(([name, call]) => call.finally(() => ended.push(name)));
+  await client.put('c', '');
+  t.strictSame(ended, [], 'these wait for the leader');
+  restore();
+  t.strictSame(await Promise.all(waiting), [ErrorCode.LeaseNotFound, 'added', 'new', -1]);
+});
+
+t.test("a follower's term confirms the leader for a keep-alive and a TTL request", async (t) => {
+  const cluster = await start(t);
+  const { member: leader } = cluster.nodes.get(0)!;
+  const client = relayedTo(t, cluster, 1);
+  const { id } = await client.grantLease(60);
+  const { add } = leader.reads;
+  const inRounds: number[] = [];
+  leader.reads.add = (read) => {
+    if (read.request.body?.id === id) inRounds.push(read.request.type);
+    add.call(leader.reads, read);
+  };
+  t.equal((await client.keepAliveLease(id)).ttlSeconds, 60);
+  t.equal((await client.leaseTimeToLive(id)).grantedTtlSeconds, 60);
+  t.strictSame(inRounds, []);
+
+  // The follower claims another term for the time in which it forwards one request.
+  const follower = cluster.nodes.get(1)!.member;
+  const { send } = LeaderConnection.prototype;
+  t.capture(LeaderConnection.prototype, 'send', function (forwarded) {
+    follower.raft.term += 1;
+    send.call(this, forwarded);
+    follower.raft.term -= 1;
+  });
+  await client.keepAliveLease(id);
+  t.strictSame(inRounds, [FrameType.LeaseKeepAlive], 'another term confirms nothing');
 });

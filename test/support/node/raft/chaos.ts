@@ -14,11 +14,13 @@ import {
   NO_ENTRIES,
   NO_NODE,
   ProposeResult,
+  READ_ROUND_GAP_MS,
   Role,
 } from '../../../../include/node.ts';
 import { assert } from '../../../../src/base/assert.ts';
 import { createRandom, type Random } from '../../../../src/base/random.ts';
 import { unpackMessage } from '../../../../src/model/raft-message.ts';
+import { awaitLastEntry } from '../../../../src/node/raft/follower-commit.ts';
 import type { Raft } from '../../../../src/node/raft/raft.ts';
 import {
   changeConfiguration,
@@ -31,6 +33,7 @@ import {
   propose,
   readIndex,
   reportMessagesDropped,
+  setTime,
   snapshotSent,
   step,
   tick,
@@ -214,6 +217,8 @@ function takeFault(world: World, member: Member): void {
 /** Clocks differ: one member's runs at a quarter of the others' speed. */
 function tickOne({ random, slow }: World, member: Member): void {
   if (member.id !== slow || random.below(4) === 0) tickChecked(member.raft);
+  // This lets rounds of reads overlap.
+  setTime(member.raft, member.raft.lease.nowMs + READ_ROUND_GAP_MS);
 }
 
 /** Ticks, and checks that a tick at which nothing is due only advances counters. */
@@ -276,7 +281,9 @@ function noteOutput(world: World, member: Member, output: CoreReady): void {
 function proposeOne(world: World, member: Member): void {
   const text = `${world.nextNumber}`.padEnd(1 + world.random.below(30), '.');
   const result = propose(member.raft, EntryType.Command, Buffer.from(text));
-  if (result === ProposeResult.Accepted) world.nextNumber += 1;
+  if (result !== ProposeResult.Accepted) return;
+  world.nextNumber += 1;
+  if (world.random.below(2) === 0) awaitLastEntry(member.raft, pickMember(world).id);
 }
 
 /** Proposes random sets of voters and learners, with at least one voter. */

@@ -11,6 +11,7 @@
 
 import type { Configuration, Entry, LogIndex, NodeId, Term } from '../../../../include/node.ts';
 import { Role } from '../../../../include/node.ts';
+import { configurationAt } from '../../../../src/node/raft/raft.ts';
 import type { Cluster, Member } from '../../../../src/sim/interaction/cluster.ts';
 import { effectOf } from '../../../../src/sim/interaction/cluster.ts';
 
@@ -91,7 +92,10 @@ function watchCommit(safety: Safety, cluster: Cluster, member: Member): void {
   for (let index = safety.committed.length + 1; index <= commitIndex; index += 1) {
     const entry = entries[head + index - startIndex - 1];
     must(entry !== undefined, `member ${member.id} committed ${index} and does not have it`);
-    watchDurability(cluster, member.raft.configuration, entry);
+    // A follower commits only entries that preceded any change in flight (follower-commit.ts).
+    const { raft } = member;
+    const isFollower = raft.role === Role.Follower;
+    watchDurability(cluster, isFollower ? configurationAt(raft, index) : raft.configuration, entry);
     safety.committed.push(entry);
   }
   for (let index = startIndex + 1; index <= commitIndex; index += 1) {

@@ -22,6 +22,7 @@ export type Trial = {
   readonly nodeCount?: number;
   /** Parameters that replace those of the healthy cluster. */
   readonly plan?: Scenario['plan'];
+  readonly load?: Scenario['load'];
   /** @param followers ascending by id, which is the order in which they campaign */
   readonly inject: (targets: FaultTargets, leader: SimNode, followers: readonly SimNode[]) => void;
   readonly mutation: string;

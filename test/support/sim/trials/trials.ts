@@ -4,6 +4,7 @@ import { FOUNDING_WAIT_MS } from '../../../../include/node.ts';
 import type { MutationHooks } from '../../../../src/sim/cluster/sim-node.ts';
 import { type Fault, leaderOf } from '../../../../src/sim/faults/fault-kinds.ts';
 import type { Scenario } from '../../../../src/sim/plan.ts';
+import { COMMIT_TRIALS } from './commit-trials.ts';
 import { CORRUPTION_TRIALS } from './corruption-trials.ts';
 import { ELECTION_TRIALS } from './election-trials.ts';
 import { FITNESS_TRIALS } from './fitness-trials.ts';
@@ -19,6 +20,7 @@ export const TRIALS: readonly Trial[] = [
   ...CORRUPTION_TRIALS,
   ...ELECTION_TRIALS,
   ...READ_TRIALS,
+  ...COMMIT_TRIALS,
 ];
 
 /** Returns the fault of a trial, named after its rule. */
@@ -40,7 +42,7 @@ function faultOf({ rule, inject }: Trial): Fault {
 
 /** Returns a trial's scenario: a healthy cluster with default timeouts and one steady client. */
 export function scenarioOf(trial: Trial): Scenario {
-  const { nodeCount = 3, plan } = trial;
+  const { nodeCount = 3, plan, load } = trial;
   return {
     plan: {
       nodeCount,
@@ -62,7 +64,14 @@ export function scenarioOf(trial: Trial): Scenario {
       },
       ...plan,
     },
-    load: { workers: 1, pauseMs: 200, watchers: 1, leaseHolders: 0, adminRequestOneIn: 2 ** 30 },
+    load: {
+      workers: 1,
+      pauseMs: 200,
+      watchers: 1,
+      leaseHolders: 0,
+      adminRequestOneIn: 2 ** 30,
+      ...load,
+    },
     faults: [faultOf(trial)],
   };
 }
