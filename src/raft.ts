@@ -13,6 +13,8 @@
  * - With read leases, call `setTime` with a monotonic clock before each input, and keep a restarted
  *   member from voting until its earlier promises have expired.
  *
+ * Rounds of reads overlap only if the caller passes the time to `setTime`.
+ *
  * Messages cross this boundary in their packed layout (model/raft-message.ts), which programs
  * serialize field by field. `step` and `ready` below shadow the core's functions to convert them.
  */

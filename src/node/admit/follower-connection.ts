@@ -21,7 +21,7 @@ import { unwrapCommand } from '../state-machine/unwrap-command.ts';
 /**
  * The writes that a follower may answer before the leader has applied them. The leader checks a
  * request against the users, sessions, alarms and limits in its own store, so a change of those is
- * acknowledged only once that store has it.
+ * acknowledged only once that store has it. A v2 result depends on its user (write-replies.ts).
  */
 const ANSWERED_BY_FOLLOWER: ReadonlySet<number> = new Set([
   FrameType.Put,

@@ -89,6 +89,7 @@ export class Forwarder {
       if (this.#connections.get(leader)?.shed() === true) continue;
       return responder.reject(id, ErrorCode.TooManyRequests, undefined);
     }
+    this.#member.forwardedCount += 1;
     this.#count += 1;
     this.#sizeBytes += forwarded.data.length;
     this.#ticker ??= this.#member.options.clock.every(CONNECTION_TICK_MS, () => this.#tick());
@@ -119,6 +120,7 @@ export class Forwarder {
   }
 
   #place(forwarded: Forwarded, leader: NodeId, index: LogIndex, term: Term): void {
+    if (this.#placed.has(forwarded)) return;
     const placed: Placed = {
       leader,
       index,

@@ -135,8 +135,7 @@ export class WriteReplies {
     if (placed?.term !== term || outcome.kind !== 'done') return;
     const { result } = outcome;
     const command = unwrapCommand(logged);
-    // Only the leader knows the user from whom a v2 result may have to be hidden.
-    if (isInternal(command) || 'v2' in result) return;
+    if (isInternal(command)) return;
     // The client gets the same response as from the leader.
     const head = { ...this.#options.member.header(result.revision), nodeId: placed.leader };
     const body = handlerOf(command).reply(head, result);

@@ -24,6 +24,7 @@ import type { Clock } from '../../base/clock.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import type { Transport } from '../peers/transport.ts';
 import type { Proposer } from '../propose/proposer.ts';
+import { committedBound } from '../raft/follower-commit.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Alarms } from './alarms.ts';
 import type { BackgroundHash } from './background-hash.ts';
@@ -47,7 +48,7 @@ const REQUESTED_GAP_FACTOR = 10;
 
 /** What a HashCheck needs from its member. */
 export type HashCheckOptions = {
-  readonly raft: Pick<Raft, 'id' | 'role' | 'leader' | 'log'>;
+  readonly raft: Pick<Raft, 'id' | 'role' | 'leader' | 'log' | 'announcedIndex'>;
   readonly store: Pick<Store, 'applied' | 'revision' | 'compactRevision'>;
   readonly clock: Pick<Clock, 'nowMs'>;
   readonly log: Log;
@@ -148,9 +149,9 @@ export class HashCheck {
     round.reports.set(from, result);
     const { index: applied, configuration } = store.applied();
     const compacted = [...round.reports.values()].map(({ compactRevision }) => compactRevision);
-    // A follower may have applied a compaction that this member has only committed.
+    // A follower may have applied a compaction that this member has only committed or announced.
     const mayBePending =
-      applied < raft.log.commitIndex && Math.max(...compacted) > round.compactRevision;
+      applied < committedBound(raft) && Math.max(...compacted) > round.compactRevision;
     const isOvertaken = mayBePending || store.compactRevision() !== round.compactRevision;
     // Members that could not be compared have not passed.
     if (isOvertaken && new Set(compacted).size > 1) this.#isEarly = true;

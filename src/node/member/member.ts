@@ -96,6 +96,8 @@ export class Member implements MemberLoop {
   onApplied: () => void = () => {};
   /** A snapshot is arriving to replace a corrupt store, so the entries after it must be kept. */
   isRepairing = false;
+  /** See MemberLoop. */
+  forwardedCount = 0;
   /** The newest WAL ticket for which a sync was requested. */
   #newestTicket = 0;
   #isPumpScheduled = false;
@@ -139,7 +141,7 @@ export class Member implements MemberLoop {
     );
     this.writes = writes;
     const servedCount = (): number =>
-      store.applied().index + this.readServer.servedCount + this.#leaderRound;
+      store.applied().index + this.readServer.servedCount + this.#leaderRound + this.forwardedCount;
     const background = createBackground(this, writes, this.reads, servedCount);
     this.background = background;
     this.cluster = createCluster(this, writes.versions, background.maintenance);
@@ -428,7 +430,7 @@ export class Member implements MemberLoop {
     const isReauthorizing = watchNotifier.reauthorize();
     const hasReads = this.readServer.run();
     const hasUndelivered = watchNotifier.notify();
-    // A forwarded write is acknowledged only once this member's reads and watches show it.
+    // The leader's response to a write is passed on only once this member's reads show it.
     this.onApplied();
     return isReauthorizing || hasReads || hasUndelivered;
   }

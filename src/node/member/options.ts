@@ -86,6 +86,8 @@ export type MemberLoop = {
   readonly isStopped: boolean;
   readonly isInstalling: boolean;
   readonly isCorrupt: boolean;
+  /** The requests forwarded so far. Background work yields to them too. */
+  forwardedCount: number;
   readonly isStoreOpen: () => boolean;
   readonly schedulePump: () => void;
   readonly header: (revision?: number) => ReplyHeader;

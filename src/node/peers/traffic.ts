@@ -12,7 +12,7 @@ import { packedRejectOf } from '../../model/raft-message.ts';
 const SLOTS_PER_TYPE = 4;
 const REJECTED_SLOT = 2;
 const FIRST_TYPE = MessageType.PreVote;
-const TYPES = MessageType.Synced - FIRST_TYPE + 1;
+const TYPES = MessageType.Snapshot - FIRST_TYPE + 1;
 
 /** Counts the messages of one member. */
 export class Traffic {
@@ -69,7 +69,9 @@ function count(
     counts.set(peer, ofPeer);
   }
   const slot = (packedRejectOf(message) ? REJECTED_SLOT : 0) + direction;
-  ofPeer[(message.type - FIRST_TYPE) * SLOTS_PER_TYPE + slot]! += 1;
+  // An observer shows both alike, and one of the previous release knows only the heartbeat.
+  const type = message.type === MessageType.Synced ? MessageType.Heartbeat : message.type;
+  ofPeer[(type - FIRST_TYPE) * SLOTS_PER_TYPE + slot]! += 1;
 }
 
 function rowsOf(peer: NodeId, counts: Float64Array): ObservedTraffic[] {

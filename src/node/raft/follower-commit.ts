@@ -53,7 +53,7 @@ export function announceSync(raft: Raft, progress: Progress, wanted: LogIndex): 
 }
 
 /** On a leader: returns the last entry that any member can have committed in this term. */
-export function committedBound(raft: Raft): LogIndex {
+export function committedBound(raft: Pick<Raft, 'log' | 'announcedIndex'>): LogIndex {
   return Math.max(raft.log.commitIndex, raft.announcedIndex);
 }
 

@@ -2,23 +2,24 @@
 
 import { Duplex } from 'node:stream';
 import t, { type Test } from 'tap';
-import type { Client, ClientOptions } from '../../../../include/client.ts';
 import { NO_LOG } from '../../../../include/log.ts';
-import { MessageType } from '../../../../include/node.ts';
 import { ErrorCode, FrameType } from '../../../../include/rpc.ts';
 import { createSystemClock } from '../../../../src/base/clock.ts';
 import { createRandom } from '../../../../src/base/random.ts';
-import { createClient } from '../../../../src/client/create-client.ts';
 import { MemberClient } from '../../../../src/internal-client/member-client.ts';
 import { LeaderConnection } from '../../../../src/node/admit/leader-connection.ts';
-import { type OpenStream, openTcp } from '../../../../src/rpc/connections/dial.ts';
-import { createMemoryPair } from '../../../../src/rpc/connections/memory-pair.ts';
+import { openTcp } from '../../../../src/rpc/connections/dial.ts';
 import {
   addUser,
   enableAuth,
   GATEWAY_SECRET,
   PASSWORD,
 } from '../../../support/node/admit/auth-fixture.ts';
+import {
+  clientWith,
+  dropAcknowledgements,
+  relayedTo,
+} from '../../../support/node/admit/relayed-client.ts';
 import { GrowingCluster } from '../../../support/node/growing-cluster.ts';
 
 /** Starts three voters. Elections are slow, so that node 0 leads until a test changes that. */
@@ -28,28 +29,6 @@ async function start(t: Test): Promise<GrowingCluster> {
   await cluster.addVoter(client);
   await cluster.addVoter(client);
   return cluster;
-}
-
-function clientWith(t: Test, options: ClientOptions, openStream: OpenStream): Client {
-  const client = createClient({ requestTimeoutMs: 30_000, ...options }, { openStream });
-  t.teardown(() => client.close());
-  return client;
-}
-
-/** Returns a client that can reach only one node, as the gateway relays it. */
-function relayedTo(
-  t: Test,
-  cluster: GrowingCluster,
-  id: number,
-  options: Partial<ClientOptions> = {},
-  certificateUser = '',
-): Client {
-  return clientWith(t, { endpoints: ['relay:1'], ...options }, (address) => {
-    if (address !== 'relay') t.fail(`the client was redirected to ${address}`);
-    const [near, far] = createMemoryPair();
-    cluster.nodes.get(id)!.adoptLocal(far, { remote: '192.0.2.1:1', user: certificateUser });
-    return near;
-  });
 }
 
 function unreachable(): Duplex {
@@ -181,15 +160,6 @@ t.test('a client that cannot reach the leader writes through a follower', async 
   }
   t.pass('it returns to the leader once it can');
 });
-
-/** Keeps a member from hearing of acknowledgements, and returns the function that ends that. */
-function dropAcknowledgements(member): () => void {
-  const receive = member.receive.bind(member);
-  member.receive = (message) => message.type === MessageType.AppendReply || receive(message);
-  return () => {
-    member.receive = receive;
-  };
-}
 
 t.test('a follower answers writes of keys and leases before the leader commits', async (t) => {
   const cluster = await start(t);

@@ -2,7 +2,8 @@
 
 import t from 'tap';
 import { AlarmKind } from '../../../../include/kvstore.ts';
-import { ErrorCode } from '../../../../include/rpc.ts';
+import { ErrorCode, FrameType } from '../../../../include/rpc.ts';
+import { dropAcknowledgements, relayedTo } from '../../../support/node/admit/relayed-client.ts';
 import { garble, PRECIOUS } from '../../../support/node/garble.ts';
 import { alarmsOf, GrowingCluster } from '../../../support/node/growing-cluster.ts';
 import { until } from '../../../support/wait.ts';
@@ -142,23 +143,58 @@ t.test('healthy members raise no alarm across compactions, joins and restarts', 
   t.strictSame((await client.alarms()).alarms, []);
 });
 
-t.test("a follower throttles its hash while it confirms the leader's keep-alives", async (t) => {
+for (const [what, at] of [
+  ['confirms', 0],
+  ['forwards', 1],
+] as const) {
+  t.test(`a follower throttles its hash while it ${what} keep-alives`, async (t) => {
+    const cluster = await GrowingCluster.start(t, { electionMs: 5_000 });
+    await cluster.addVoter(cluster.client([0]));
+    const client = relayedTo(t, cluster, at);
+    const { id } = await client.grantLease(200);
+    const { background, options } = cluster.nodes.get(1)!.member;
+    const { after } = options.clock;
+    const step = (): void => {};
+    let pauseCount = 0;
+    options.clock.after = (ms, next) => {
+      if (next === step) pauseCount += 1;
+      return after(ms, next);
+    };
+    for (let round = 0; round < 10; round += 1) {
+      await new Promise((resolve) => after(20, resolve));
+      await client.keepAliveLease(id);
+      background.throttle.after(1, step);
+    }
+    t.equal(pauseCount, 10);
+  });
+}
+
+t.test('a compaction that only a follower has committed raises no alarm', async (t) => {
   const cluster = await GrowingCluster.start(t, { electionMs: 5_000 });
-  const client = cluster.client([0]);
-  await cluster.addVoter(client);
-  const { id } = await client.grantLease(200);
-  const { background, options } = cluster.nodes.get(1)!.member;
-  const { after } = options.clock;
-  const step = (): void => {};
-  let pauseCount = 0;
-  options.clock.after = (ms, next) => {
-    if (next === step) pauseCount += 1;
-    return after(ms, next);
-  };
-  for (let round = 0; round < 10; round += 1) {
-    await new Promise((resolve) => after(20, resolve));
-    await client.keepAliveLease(id);
-    background.throttle.after(1, step);
-  }
-  t.equal(pauseCount, 10);
+  const client = await cluster.growToThree();
+  const { revision } = await client.put('a', '');
+  const { member: leader } = cluster.nodes.get(0)!;
+  const reports = new Map();
+  const handleReport = leader.handleReport.bind(leader);
+  leader.handleReport = (from, report) =>
+    report.type === FrameType.HashReport ? reports.set(from, report) : handleReport(from, report);
+  const raised: unknown[] = [];
+  const { log } = leader.options;
+  t.capture(log, 'error', (event) => raised.push(event));
+  leader.background.maintenance.requestCheck();
+  await until(() => reports.size === 2);
+
+  const restore = dropAcknowledgements(leader);
+  const relayed = relayedTo(t, cluster, 1, { sessions: false });
+  const compacted = relayed.compact(revision);
+  await relayed.put('a', '');
+  const compactRevision = cluster.nodes.get(1)!.member.store.compactRevision();
+  t.equal(compactRevision, revision);
+  // As if that compaction had overtaken the follower's hash.
+  const overtaken = reports.get(1);
+  handleReport(2, reports.get(2));
+  handleReport(1, { ...overtaken, body: { ...overtaken.body, compactRevision } });
+  restore();
+  await compacted;
+  t.strictSame(raised, []);
 });
