@@ -82,18 +82,23 @@ export function urlOf(port: number | undefined): string {
   return `http://127.0.0.1:${port}`;
 }
 
-/** Returns the flags of a node whose initial cluster has all the layout's peer ports. */
+/**
+ * Returns the flags of a node whose initial cluster has all the layout's peer ports.
+ *
+ * @param listenPort where the node listens for peers, if a proxy has its peer port
+ */
 export function etcdFlags(
   layout: Layout,
   slot: number,
   state: 'new' | 'existing',
   quotaBytes: number,
+  listenPort = layout.peerPorts[slot],
 ): string[] {
   const [peer, client] = [urlOf(layout.peerPorts[slot]), urlOf(layout.clientPorts[slot])];
   const members = layout.peerPorts.map((port, at) => `n${at}=${urlOf(port)}`).join(',');
   return [
     ...['--name', `n${slot}`, '--data-dir', dataPath(layout, slot)],
-    ...['--listen-peer-urls', peer, '--initial-advertise-peer-urls', peer],
+    ...['--listen-peer-urls', urlOf(listenPort), '--initial-advertise-peer-urls', peer],
     ...['--listen-client-urls', client, '--advertise-client-urls', client],
     ...['--initial-cluster', members, '--initial-cluster-state', state],
     ...['--quota-backend-bytes', String(quotaBytes)],

@@ -27,12 +27,16 @@ export type GoLoad = {
   readonly keyCount?: number;
   readonly valueBytes?: number;
   readonly pauseMs?: number;
+  /** Lengthens each pause by a random time up to this. */
+  readonly jitterMs?: number;
   /** Ends the load after this many operations, if the window lasts that long. */
   readonly operationCount?: number;
 };
 
 /** Loads that share connections. */
 export type GoJob = {
+  /** The only member to connect to. By default, requests are spread over all. */
+  readonly slot?: number;
   readonly connectionCount: number;
   readonly loads: readonly GoLoad[];
 };
@@ -67,8 +71,9 @@ export async function buildGenerator(bench: Bench): Promise<RunGo | undefined> {
   const program = await buildProgram(bench, 'go-client');
   if (program === undefined) return undefined;
   const { keyCount, valueBytes } = bench.options;
-  return async ({ etcdPorts }, { connectionCount, loads: given }, windowMs) => {
-    const endpoints = etcdPorts.map((port) => `127.0.0.1:${port}`);
+  return async ({ etcdPorts }, { slot, connectionCount, loads: given }, windowMs) => {
+    const ports = slot === undefined ? etcdPorts : [etcdPorts[slot]];
+    const endpoints = ports.map((port) => `127.0.0.1:${port}`);
     const loads = given.map((load) => ({ prefix: 'go/', keyCount, valueBytes, ...load }));
     const job = JSON.stringify({ endpoints, connectionCount, windowMs, loads });
     const limits = { timeout: windowMs + 60_000, maxBuffer: 2 ** 28 };

@@ -16,6 +16,7 @@ export const PARTS = [
   'failover',
   'restart',
   'operations',
+  'distance',
   'many-watches',
   'scattered',
   'defragment',
@@ -31,6 +32,7 @@ export type Part = (typeof PARTS)[number];
 /** Parts that run only if selected, because they need too much time or disk space. */
 const ASKED_PARTS: ReadonlySet<Part> = new Set([
   'operations',
+  'distance',
   'many-watches',
   'scattered',
   'continuous-backup',
@@ -66,6 +68,7 @@ export const USAGE = `usage: node test/programs/bench/main.ts [options]
                         matches none lists them
   --size=COUNT          Run each operation at this size, instead of its own two sizes
   --seed=NUMBER         Seed of the operations' keys and values (default: 1)
+  --round-trip-ms=COUNT Round trip between members for the part distance (default: 20)
   --binary=PATH         Measure this kvorum binary instead of running src/main.ts with node
   --baseline=PATH       Also measure this kvorum binary, interleaved, in its own column
   --dir=PATH            Where to create the data directories (default: ${tmpdir()})
@@ -73,6 +76,26 @@ export const USAGE = `usage: node test/programs/bench/main.ts [options]
                         the part operations)
   --profile=DIR         Write CPU profiles of kvorum's nodes to DIR (ignored with --binary)
 `;
+
+const FLAGS = {
+  help: { type: 'boolean', default: false },
+  quick: { type: 'boolean', default: false },
+  only: { type: 'string', default: DEFAULT_PARTS.join(',') },
+  keys: { type: 'string' },
+  'memory-mib': { type: 'string' },
+  stores: { type: 'string', default: STORE_KINDS.join(',') },
+  operations: { type: 'string', default: '*' },
+  size: { type: 'string' },
+  seed: { type: 'string', default: '1' },
+  'round-trip-ms': { type: 'string', default: '20' },
+  system: { type: 'string', default: 'both' },
+  etcd: { type: 'string', default: 'etcd' },
+  binary: { type: 'string' },
+  baseline: { type: 'string' },
+  dir: { type: 'string', default: tmpdir() },
+  windows: { type: 'string' },
+  profile: { type: 'string' },
+} as const;
 
 /** The options of the part `large-store`. */
 export type LargeStoreOptions = {
@@ -96,6 +119,13 @@ export type OperationsOptions = {
   readonly warmupMs: number;
   readonly windowMs: number;
   readonly windowCount: number;
+};
+
+/** The options of the part `distance`. */
+export type DistanceOptions = {
+  readonly roundTripMs: number;
+  readonly warmupMs: number;
+  readonly windowMs: number;
 };
 
 /** What to measure, and for how long. */
@@ -129,6 +159,7 @@ export type Options = {
   readonly defragmentBytes: number;
   readonly largeStore: LargeStoreOptions;
   readonly operations: OperationsOptions;
+  readonly distance: DistanceOptions;
 };
 
 /**
@@ -138,27 +169,7 @@ export type Options = {
  * @throws Error if an option is invalid
  */
 export function readOptions(args: string[]): Options | undefined {
-  const { values } = parseArgs({
-    args,
-    options: {
-      help: { type: 'boolean', default: false },
-      quick: { type: 'boolean', default: false },
-      only: { type: 'string', default: DEFAULT_PARTS.join(',') },
-      keys: { type: 'string' },
-      'memory-mib': { type: 'string' },
-      stores: { type: 'string', default: STORE_KINDS.join(',') },
-      operations: { type: 'string', default: '*' },
-      size: { type: 'string' },
-      seed: { type: 'string', default: '1' },
-      system: { type: 'string', default: 'both' },
-      etcd: { type: 'string', default: 'etcd' },
-      binary: { type: 'string' },
-      baseline: { type: 'string' },
-      dir: { type: 'string', default: tmpdir() },
-      windows: { type: 'string' },
-      profile: { type: 'string' },
-    },
-  });
+  const { values } = parseArgs({ args, options: FLAGS });
   if (values.help) return undefined;
   const { quick } = values;
   const size = values.size === undefined ? undefined : readCount('size', values.size);
@@ -204,6 +215,11 @@ export function readOptions(args: string[]): Options | undefined {
       warmupMs: quick ? 0 : 450,
       windowMs: quick ? 20 : 60,
       windowCount: readCount('windows', values.windows ?? (quick ? '1' : '4')),
+    },
+    distance: {
+      roundTripMs: readCount('round-trip-ms', values['round-trip-ms']),
+      warmupMs: quick ? 500 : 8_000,
+      windowMs: quick ? 300 : 1_000,
     },
   };
 }

@@ -1,10 +1,11 @@
 /** A slow link between two sites on loopback: a delaying TCP proxy in front of each member. */
 
 import { once } from 'node:events';
-import { connect, createServer, type Socket } from 'node:net';
+import { connect, createServer } from 'node:net';
 import type { Test } from 'tap';
 import { decodeHello } from '../../../src/rpc/codecs/connection.ts';
 import { framesOf } from '../rpc/frames.ts';
+import { relayBetween } from './delay-proxy.ts';
 
 /** The round-trip time between the sites. */
 export const ROUND_TRIP_MS = 40;
@@ -34,9 +35,8 @@ export class SiteLink {
         const isFar =
           this.#isRemote(decodeHello(body, 0, body.length).nodeId) !== this.#isRemote(id);
         if (isFar && this.isCut) return void from.destroy();
-        const to = connect({ host: '127.0.0.1', port, noDelay: true }).on('error', () => {});
-        relay(from, to, isFar);
-        relay(to, from, isFar);
+        const to = connect({ host: '127.0.0.1', port, noDelay: true });
+        relayBetween(from, to, (act) => (isFar ? setTimeout(act, ROUND_TRIP_MS / 2) : act()));
         from.emit('data', head);
       };
       from.on('error', () => {}).on('data', readHello);
@@ -44,10 +44,4 @@ export class SiteLink {
     this.#t.teardown(() => void server.close());
     await once(server.listen(advertised, '127.0.0.1'), 'listening');
   }
-}
-
-function relay(from: Socket, to: Socket, isFar: boolean): void {
-  const pass = (act: () => void) => (isFar ? setTimeout(act, ROUND_TRIP_MS / 2) : act());
-  from.on('data', (chunk) => pass(() => to.write(chunk)));
-  from.on('close', () => pass(() => to.end()));
 }

@@ -45,7 +45,7 @@ var job struct {
 type load struct {
 	Op, Prefix                        string
 	ClientCount, KeyCount, ValueBytes int
-	PauseMs                           time.Duration
+	PauseMs, JitterMs                 time.Duration
 	OperationCount                    int64
 
 	begunCount              atomic.Int64
@@ -95,6 +95,8 @@ func (l *load) operation(client *clientv3.Client, window context.Context) func(t
 			_, err := client.Get(background, key())
 			l.record(now, err)
 		}
+	case "swap":
+		return l.swap(client)
 	case "keep-alive":
 		lease, err := client.Grant(background, 120)
 		must(err)
@@ -123,6 +125,22 @@ func (l *load) operation(client *clientv3.Client, window context.Context) func(t
 		return l.elsewhere()
 	}
 	panic("unknown operation " + l.Op)
+}
+
+// Updates a key of its own, each time on the condition that it has the revision of the last update.
+func (l *load) swap(client *clientv3.Client) func(time.Time) {
+	key := fmt.Sprintf("swap/%d/%d", os.Getpid(), rand.Int63())
+	put := clientv3.OpPut(key, string(make([]byte, l.ValueBytes)))
+	var revision int64
+	return func(now time.Time) {
+		response, err := client.Txn(background).If(clientv3.Compare(clientv3.ModRevision(key), "=", revision)).Then(put).Commit()
+		if err == nil && !response.Succeeded {
+			err = fmt.Errorf("%s does not have revision %d", key, revision)
+		} else if err == nil {
+			revision = response.Header.Revision
+		}
+		l.record(now, err)
+	}
 }
 
 // Opens a watch without the client's own buffer, which would hide a slow reader from the server.
@@ -230,6 +248,10 @@ func (l *load) mayBegin(window context.Context) bool {
 	return window.Err() == nil && (l.OperationCount == 0 || l.begunCount.Add(1) <= l.OperationCount)
 }
 
+func (l *load) pause() time.Duration {
+	return l.PauseMs*time.Millisecond + time.Duration(rand.Float64()*float64(l.JitterMs*time.Millisecond))
+}
+
 // Writes the objects of a list that do not exist yet.
 func (l *load) fill(client *clientv3.Client) {
 	known, err := client.Get(background, l.Prefix, clientv3.WithPrefix(), clientv3.WithCountOnly())
@@ -271,7 +293,7 @@ func main() {
 	work := func(l *load, operation func(time.Time)) {
 		defer clients.Done()
 		<-start
-		for ; l.mayBegin(window); time.Sleep(l.PauseMs * time.Millisecond) {
+		for ; l.mayBegin(window); time.Sleep(l.pause()) {
 			operation(time.Now())
 		}
 		l.mutex.Lock()
