@@ -33,7 +33,8 @@
 #                            ORDER=1 provokes the reordering of a client's writes
 #                            ZONES=1 checks leader priorities and the loss of a zone
 #   make chaos               inject faults into real nodes for MINUTES=5; SEED=n repeats a plan,
-#                            COMBINED=1 overlaps directory faults on five members
+#                            COMBINED=1 overlaps directory faults on five members,
+#                            ROUND_TRIP_MS=20 delays the links between members
 #   make fuzz                fuzz every decoder; CASES=10000000 sets the number of cases
 #   make hostile             measure a client's throughput during a flood of hostile connections
 #

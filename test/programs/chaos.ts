@@ -6,6 +6,7 @@
  *   make chaos MINUTES=30         30 minutes
  *   make chaos SEED=123           the fault schedule of that seed
  *   make chaos COMBINED=1         five nodes only, with overlapping directory faults
+ *   make chaos ROUND_TRIP_MS=20   delayed links between the nodes, and writes through followers
  *
  * The last line reports the number of rounds. A failed round keeps its history and node logs.
  */
@@ -33,9 +34,12 @@ const REST_MS = 12_000;
 const minutes = Number(process.env.MINUTES ?? MINUTES_DEFAULT);
 const seed = Number(process.env.SEED ?? generateSeed());
 const isCombined = process.env.COMBINED === '1';
+const roundTripMs = Number(process.env.ROUND_TRIP_MS ?? 0);
 const binary = resolve(process.env.BINARY ?? 'target/kvorum');
 if (!(minutes > 0)) throw new Error(`MINUTES="${process.env.MINUTES}": expected a number above 0`);
 if (!Number.isSafeInteger(seed)) throw new Error(`SEED="${process.env.SEED}": expected an integer`);
+if (!Number.isFinite(roundTripMs) || roundTripMs < 0)
+  throw new Error(`ROUND_TRIP_MS="${process.env.ROUND_TRIP_MS}": expected a number, 0 or more`);
 
 const cleanup = new Cleanup();
 cleanup.guard();
@@ -44,7 +48,10 @@ sweep(machine);
 for (const line of machine.lacks) console.log(`not possible here: ${line}`);
 const hasFreezing = machine.hasMounts && canFreeze();
 if (!hasFreezing) console.log('not possible here: no loop mount can be frozen: no hung disks');
-console.log(`replay: make chaos MINUTES=${minutes} SEED=${seed}${isCombined ? ' COMBINED=1' : ''}`);
+const replay = ['make chaos', `MINUTES=${minutes}`, `SEED=${seed}`];
+if (isCombined) replay.push('COMBINED=1');
+if (roundTripMs > 0) replay.push(`ROUND_TRIP_MS=${roundTripMs}`);
+console.log(`replay: ${replay.join(' ')}`);
 
 const startedMs = performance.now();
 const endMs = startedMs + minutes * 60_000;
@@ -81,6 +88,7 @@ async function playRound(count: number, hardMs: number): Promise<Figures | undef
     seed: (seed + count) >>> 0,
     nodeCount,
     isCombined,
+    roundTripMs,
     hardMs,
     binary,
     directory: join(home, 'cluster'),

@@ -19,6 +19,8 @@ import { SmallDisk } from './small-disk.ts';
 /** Options of a cluster. */
 export type ClusterOptions = {
   readonly nodeCount: number;
+  /** The time that proxies add to a round trip between members; 0 for no proxies. */
+  readonly roundTripMs: number;
   readonly binary: string;
   readonly directory: string;
   readonly machine: Machine;
@@ -41,13 +43,20 @@ const TRANSFER_MS = 1_500;
 /** Timeout of a status request. */
 const STATUS_MS = 500;
 
-/** The port of every node, where each has an address of its own. */
-const PORT = 7001;
+/** A node advertises `native`. With delayed links, it listens on `bound` and has a client port. */
+type Ports = { readonly native: number; readonly bound: number; readonly client: number };
+
+/** The ports of every node, where each has an address of its own. */
+const PORTS: Ports = { native: 7001, bound: 7002, client: 2379 };
 
 /** The cluster. */
 export class Cluster {
   readonly network: Network;
   readonly nodes: readonly NodeProcess[];
+  /** With delayed links, these are the client ports: they have no delay, and forward writes. */
+  readonly clientEndpoints: readonly string[];
+  /** The proxy in front of each node, if the links are delayed. No fault strikes them. */
+  readonly proxies: readonly NodeProcess[];
   /** One client per node, which connects to that node only. */
   readonly observers: readonly Client[];
   /** The node that lives on a small disk, if that is possible. */
@@ -57,12 +66,18 @@ export class Cluster {
   readonly #options: ClusterOptions;
   #pathCount = 0;
 
-  private constructor(options: ClusterOptions, network: Network, ports: readonly number[]) {
+  private constructor(options: ClusterOptions, network: Network, ports: readonly Ports[]) {
     const { nodeCount, binary, directory, machine, cleanup, random, onUnasked } = options;
     this.#options = options;
     this.network = network;
-    const endpoints = network.addresses.map((address, slot) => `${address}:${ports[slot]}`);
-    const lines = network.addresses.map((address, slot) => `${slot} ${address} ${ports[slot]}`);
+    const isDelayed = options.roundTripMs > 0;
+    const endpointsOf = (port: keyof Ports): string[] =>
+      network.addresses.map((address, slot) => `${address}:${ports[slot]![port]}`);
+    const endpoints = endpointsOf('native');
+    this.clientEndpoints = isDelayed ? endpointsOf('client') : endpoints;
+    const lines = ports.map(({ native, client }, slot) => {
+      return `${slot} ${network.addresses[slot]} ${native}${isDelayed ? ` client=${client}` : ''}`;
+    });
     const logEntriesKept = [50, 1_000, 10_000][random.below(3)]!;
     const small = random.below(nodeCount);
     mkdirSync(directory, { recursive: true });
@@ -83,10 +98,12 @@ export class Cluster {
       const dataDir = this.dataDirOf(id);
       const serve = ['serve', '--id', `${id}`, '--conf', 'nodes.conf', '--data-dir', dataDir];
       const flags = ['--log-entries-kept', `${logEntriesKept}`];
+      if (isDelayed) flags.push('--bind', endpointsOf('bound')[id]!);
       const command = [...network.enter(id), binary, ...serve, ...flags];
       const logPath = join(directory, `node-${id}.log`);
       return new NodeProcess({ id, endpoint, command, directory, logPath, cleanup, onUnasked });
     });
+    this.proxies = isDelayed ? ports.map((each, id) => this.#createProxy(id, each)) : [];
     this.observers = endpoints.map((endpoint) => createClient({ endpoints: [endpoint] }));
   }
 
@@ -98,10 +115,14 @@ export class Cluster {
       return new Cluster(
         options,
         network,
-        network.addresses.map(() => PORT),
+        network.addresses.map(() => PORTS),
       );
     }
-    return new Cluster(options, createLoopback(nodeCount), await freePorts(nodeCount));
+    const free = await freePorts(3 * nodeCount);
+    const ports = Array.from({ length: nodeCount }, () => {
+      return { native: free.pop()!, bound: free.pop()!, client: free.pop()! };
+    });
+    return new Cluster(options, createLoopback(nodeCount), ports);
   }
 
   /** Where the nodes listen. */
@@ -176,5 +197,17 @@ export class Cluster {
   /** Closes the observer clients. */
   async close(): Promise<void> {
     for (const observer of this.observers) await observer.close();
+  }
+
+  /** A proxy runs on its node's host, so partitions still separate the hosts. */
+  #createProxy(id: number, { native, bound }: Ports): NodeProcess {
+    const { roundTripMs, directory, cleanup } = this.#options;
+    const program = [process.execPath, join(import.meta.dirname, 'delayed-link.ts')];
+    const route = [this.network.addresses[id]!, `${native}`, `${bound}`];
+    const command = [...this.network.enter(id), ...program, `${roundTripMs}`, ...route];
+    const logPath = join(directory, `proxy-${id}.log`);
+    const onUnasked: ClusterOptions['onUnasked'] = (proxy, how) =>
+      this.#options.onUnasked(proxy, `its proxy ended: ${how}`);
+    return new NodeProcess({ id, endpoint: '', command, directory, logPath, cleanup, onUnasked });
   }
 }

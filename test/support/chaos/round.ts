@@ -27,6 +27,8 @@ export type RoundOptions = {
   readonly nodeCount: number;
   /** Whether directory faults overlap with each other and with all other faults. */
   readonly isCombined: boolean;
+  /** The time added to a round trip between members; 0 for none. */
+  readonly roundTripMs: number;
   /** Duration of the fault phase. */
   readonly hardMs: number;
   readonly binary: string;
@@ -119,6 +121,7 @@ export class Round {
     failed.catch(() => {});
     const cluster = await Cluster.create({
       nodeCount,
+      roundTripMs: this.#options.roundTripMs,
       binary,
       directory,
       machine,
@@ -140,13 +143,13 @@ export class Round {
       cluster.freezableDisk?.disk.thaw();
       await load.close();
       await cluster.close();
-      await Promise.all(cluster.nodes.map((node) => node.kill()));
+      await Promise.all([...cluster.nodes, ...cluster.proxies].map((each) => each.kill()));
     }
   }
 
   #createLoad(cluster: Cluster): Load {
     return new Load({
-      endpoints: cluster.endpoints,
+      endpoints: cluster.clientEndpoints,
       random: this.#fork(),
       history: this.history,
       truth: this.truth,
@@ -159,7 +162,7 @@ export class Round {
   }
 
   async #live(cluster: Cluster, load: Load): Promise<Figures> {
-    for (const node of cluster.nodes) node.start();
+    for (const each of [...cluster.proxies, ...cluster.nodes]) each.start();
     await this.#until(CALM_MS_MAX, async () => {
       return (await cluster.findLeader()) === undefined ? 'no node leads' : undefined;
     });
