@@ -180,9 +180,10 @@ export const WAL_FORMAT_VERSION = 1;
 
 /**
  * The newest data directory format. The identity file records the oldest format that fits: 3 if the
- * log or the store holds incarnations, else 2 if it was restored from a snapshot, else 1.
+ * log or the store holds incarnations, else 2 if it was restored from a snapshot, else 1. It
+ * records 4 only while the WAL moves to another disk.
  */
-export const DATA_DIRECTORY_FORMAT_VERSION = 3;
+export const DATA_DIRECTORY_FORMAT_VERSION = 4;
 
 /** The WAL starts a new segment when the next group (one batched write) would exceed this size. */
 export const WAL_SEGMENT_BYTES = 64 * 1024 * 1024;

@@ -29,6 +29,8 @@ export type ServerConfig = ServerTuning &
     readonly name: string | undefined;
     /** The directory that holds the WAL and the store. It is created if it is missing. */
     readonly dataDir: string;
+    /** A directory for the WAL, on a disk of its own. Default: the WAL stays where it is. */
+    readonly walDir?: string | undefined;
     readonly bootstrap: Bootstrap;
     /**
      * When the member writes its name and client port to the member list: on every start, as etcd

@@ -7,6 +7,7 @@ import { formatPoint } from '../backup/restore/point.ts';
 import { type ShellWord, shellLine } from '../base/shell-word.ts';
 import { parseMemberUrl, servingAddressOf, shownUrls } from '../model/member-urls.ts';
 import { parseNodesConf } from '../node/peers/nodes-conf.ts';
+import { OWNER_NAME, PAIRING_NAME } from '../node/start/wal-pairing.ts';
 import { describeOutgrown } from '../server/bootstrap/outdated-list.ts';
 import { MEMBER_FILES } from '../server/bootstrap/replica-state.ts';
 import { type Caller, clusterText, endpointOf, type Home, type Source } from './facts.ts';
@@ -34,7 +35,25 @@ export function dataDirOf({ record, home }: Machine): ShellWord {
 export function setAsideLine(machine: Machine, verb: 'mv' | 'cp -a', name: string): string {
   const names = [...MEMBER_FILES, ...(machine.home?.launcher === 'serve' ? [] : ETCD_NAMES)];
   const each = `for f in ${names.join(' ')}; do [ ! -e $f ] || ${verb} $f ${name} || exit; done`;
-  return `(cd ${shellLine([dataDirOf(machine)])} && mkdir -m 700 ${name} && ${each})`;
+  const steps = [`mkdir -m 700 ${name}`, each, ...walDirSteps(machine, verb, name)];
+  return `(cd ${shellLine([dataDirOf(machine)])} && ${steps.join(' && ')})`;
+}
+
+/**
+ * A copy gets the WAL itself in place of a link to it. A move that takes the pairing along frees
+ * the WAL directory for the member's next start. Both do nothing without `--wal-dir`.
+ */
+function walDirSteps({ home }: Machine, verb: 'mv' | 'cp -a', name: string): string[] {
+  const nested = home?.launcher === 'serve' ? [] : ['member/kvorum', 'kvorum'];
+  if (verb === 'cp -a') {
+    const links = ['wal', ...nested.map((each) => `${each}/wal`)].join(' ');
+    const copy = `{ mv ${name}/$w ${name}/$w.tmp && cp -a $w/. ${name}/$w; }`;
+    return [`for w in ${links}; do [ ! -L ${name}/$w ] || ${copy} || exit; done`];
+  }
+  if (nested.length === 0) return [];
+  const owner = `${name}/$d/wal/../${OWNER_NAME}`;
+  const free = `[ ! -e ${name}/$d/${PAIRING_NAME} ] || [ ! -e ${owner} ] || mv ${owner} ${name}`;
+  return [`for d in ${nested.join(' ')}; do ${free} || exit; done`];
 }
 
 /** Copies a set-aside copy back into the emptied directory that holds it. */
@@ -68,7 +87,9 @@ export function startLine(
       ? ['etcd', ...etcdFlags(caller, machine.record, isEmpty ? cluster.members : undefined)]
       : ['serve', ...serveFlags(caller, machine.record, cluster, isEmpty)];
   const placement = placementFlags(machine.record);
-  return shellLine(['kvorum', ...own, ...placement, '--data-dir', dataDirOf(machine), ...more]);
+  const walDir = machine.home?.walDir;
+  const directories = ['--data-dir', dataDirOf(machine), ...(walDir ? ['--wal-dir', walDir] : [])];
+  return shellLine(['kvorum', ...own, ...placement, ...directories, ...more]);
 }
 
 /** Returns the flags that give a member its zone and its leader priority. */

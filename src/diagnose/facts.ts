@@ -22,6 +22,8 @@ export type Home = {
   readonly dataDir: string;
   /** The directory that holds the WAL and the store. */
   readonly nodeDir: string;
+  /** The value of `--wal-dir`, if the directory was read and links to one. */
+  readonly walDir?: string | undefined;
   /** The subcommand that runs the member. */
   readonly launcher: 'serve' | 'etcd';
 };

@@ -6,11 +6,18 @@ import { type Ancestor, type Conflict, NO_INCARNATION } from '../../include/node
 import { isDirectoryLocked } from '../node/disk/directory-lock.ts';
 import type { OwnIncarnation } from '../node/standing/own-incarnation.ts';
 import { hasFiles } from '../node/start/directory-files.ts';
-import { hasIncarnationsFormat, type Identity, readIdentity } from '../node/start/identity-file.ts';
+import {
+  hasIncarnationsFormat,
+  type Identity,
+  isMovingWal,
+  readIdentity,
+} from '../node/start/identity-file.ts';
 import { readIncarnationFile } from '../node/start/incarnation-file.ts';
 import { isAutoRestored, TIMELINE_NAME } from '../node/start/restore.ts';
 import { openRunningFile } from '../node/start/running-file.ts';
 import { readAncestorsFile, readConflictFile } from '../node/start/standing-files.ts';
+import { checkWalDirectory, linkedWalDir } from '../node/start/wal-directory.ts';
+import { PAIRING_NAME } from '../node/start/wal-pairing.ts';
 import { inspectOwner } from '../node/wal/inspect.ts';
 import {
   checkAnchor,
@@ -47,7 +54,16 @@ type SmallFiles = {
 const ASIDE_PREFIX = 'set-aside-';
 
 /** What a directory may hold although no member has stored anything in it. */
-const UNUSED_NAMES = ['lost+found', 'lock', 'events', 'incarnation', 'replica', 'wal', 'member'];
+const UNUSED_NAMES = [
+  'lost+found',
+  'lock',
+  'events',
+  'incarnation',
+  'replica',
+  'wal',
+  PAIRING_NAME,
+  'member',
+];
 
 /** A start gives a returned copy a new incarnation, which no membership has recorded. */
 const REPLACEMENT: OwnIncarnation = {
@@ -100,7 +116,18 @@ async function guarded(location: string, read: () => Promise<Source>): Promise<F
 
 async function readOwn(home: Home): Promise<Source> {
   const { dataDir, nodeDir } = home;
-  const blank: Source = { ...BLANK_SOURCE, kind: 'directory', location: dataDir, home };
+  const walDir = linkedWalDir(nodeDir);
+  const blank: Source = {
+    ...BLANK_SOURCE,
+    kind: 'directory',
+    location: dataDir,
+    home: { ...home, ...(walDir && { walDir }) },
+  };
+  if (isMovingWal(nodeDir)) {
+    throw new Error('a move of its WAL was interrupted: start the member to complete it');
+  }
+  // A WAL on a disk that is not mounted must not count as lost.
+  checkWalDirectory(nodeDir);
   if (home.launcher === 'etcd' && nodeDir !== nodeDirOf(dataDir)) checkAnchor(dataDir, nodeDir);
   if (isNodeDir(nodeDir) || hasFiles(join(nodeDir, 'wal'))) return readNodeDir(nodeDir, blank);
   if (existsSync(databaseOf(dataDir))) {

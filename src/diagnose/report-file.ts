@@ -104,7 +104,14 @@ const SOURCE: { readonly [Field in keyof Source]-?: Check } = {
       wait: optional(record({ kind: optional(text), reason: text, remedy: text })),
     }),
   ),
-  home: optional(record({ dataDir: text, nodeDir: text, launcher: oneOf('serve', 'etcd') })),
+  home: optional(
+    record({
+      dataDir: text,
+      nodeDir: text,
+      walDir: optional(text),
+      launcher: oneOf('serve', 'etcd'),
+    }),
+  ),
   timeline: text,
   currentMs: optional(count),
   replaces: optional(list(text)),

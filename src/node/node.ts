@@ -188,7 +188,8 @@ function resourceMeters(
   { directory, diskRetry, store }: NodeStorage,
   { raft, clock, log }: NodeOptions & Pick<MemberOptions, 'raft'>,
 ): Pick<MemberOptions, 'isDiskFull' | 'space' | 'pressure'> {
-  const measure = measureSpace && (() => measureSpace(storeFileOf(directory.path)));
+  const measure =
+    measureSpace && (() => measureSpace(storeFileOf(directory.path), directory.walPath));
   return {
     isDiskFull: () => diskRetry.isFull,
     space: new DiskSpace({ raft, store, clock, log, measure }),

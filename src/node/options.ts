@@ -39,6 +39,8 @@ export type NodeOptions = Pick<NetworkOptions, 'tls' | 'secret' | 'limits' | 'li
   /** Where the node listens. Default: at its peer address. */
   readonly bindAddress?: MemberAddress | undefined;
   readonly dataDir: string;
+  /** A directory for the WAL, on a disk of its own. */
+  readonly walDir?: string | undefined;
   /**
    * Continue as a single-member cluster because the other members are lost. It acts once
    * (start/forced-start.ts). Default: false.

@@ -40,6 +40,7 @@ export async function openStorage(
   const { random } = machine;
   const directory = await machine.openDirectory({
     path: given.dataDir,
+    walDir: given.walDir,
     clusterId,
     nodeId,
     volume,

@@ -18,8 +18,9 @@ import {
 import { createSystemClock } from '../base/clock.ts';
 import { readUserBytes } from '../base/user-file.ts';
 import { formatEndpoint } from '../client/routing/endpoint.ts';
-import { unusableFault } from '../node/start/directory-files.ts';
+import { checkCreatable, unusableFault } from '../node/start/directory-files.ts';
 import { checkIdentity, readIdentity } from '../node/start/identity-file.ts';
+import { checkWalDirectoryUsable } from '../node/start/wal-directory.ts';
 import { openTcp } from '../rpc/connections/dial.ts';
 import { openClientSideDialer, openPortTls, PeerDialer } from '../tls/member-tls.ts';
 import { readRootLogin } from './bootstrap/enable-auth.ts';
@@ -90,15 +91,13 @@ function covers(url: ServerUrl, other: ServerUrl): boolean {
   return url.host === '0.0.0.0' && (url.isDualStack === true || isIPv4(other.host));
 }
 
-/** Checks that the directory is usable and this member's, or that a first start is possible. */
+/** Checks that the directories are usable and this member's, or that a first start is possible. */
 function checkDataDir(config: ServerConfig): void {
   const { bootstrap } = config;
   const path = resolve(findNodeDir(config));
   const known = readIdentity(path);
   try {
-    let existing = path;
-    while (!statSync(existing, { throwIfNoEntry: false })) existing = dirname(existing);
-    accessSync(existing, constants.R_OK | constants.W_OK | constants.X_OK);
+    checkCreatable(path);
   } catch (cause) {
     throw unusableFault(path, cause);
   }
@@ -106,6 +105,7 @@ function checkDataDir(config: ServerConfig): void {
     const { id: nodeId, cluster } = listedIdentity(config, bootstrap, path);
     checkIdentity(path, { clusterId: cluster.clusterId, nodeId });
   }
+  checkWalDirectoryUsable(path, config.walDir);
   if (hasMemberData(config.dataDir)) return;
   if (bootstrap.kind === 'restart-only') throw new ServerError(bootstrap.reason);
   if (bootstrap.kind === 'registry') checkRegistryFiles(bootstrap.registry);

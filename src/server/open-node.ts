@@ -115,6 +115,7 @@ function nodeOptions(start: NodeStart): Omit<NodeOptions, 'clock'> {
     cluster: identity.cluster,
     hasRunBefore: identity.hasRunBefore ?? false,
     dataDir: config.dataDir,
+    walDir: config.walDir,
     volume: path === undefined ? undefined : { path, hasOnlyRegularFiles },
     place: memberAddress(config.advertisePeerUrls[0]),
     bindAddress: config.bindAddress && memberAddress(config.bindAddress),

@@ -225,6 +225,22 @@ t.test('without TLS and authentication there are no Secrets', async (t) => {
   t.equal(objects['PodDisruptionBudget/db-kvorum'].spec.maxUnavailable, 1);
 });
 
+t.test('the WAL can have a volume of its own, which every pod mounts', async (t) => {
+  const objects = render(OWN_TLS, 'wal.enabled=true,wal.storageClass=fast');
+  const { volumeClaimTemplates, template } = objects['StatefulSet/db-kvorum'].spec;
+  const spec = { storageClassName: 'fast', resources: { requests: { storage: '2Gi' } } };
+  t.match(volumeClaimTemplates, [
+    { metadata: { name: 'data' } },
+    { metadata: { name: 'wal' }, spec },
+  ]);
+  const [{ args, volumeMounts }] = template.spec.containers;
+  t.ok(args.includes('--wal-dir=/var/lib/kvorum-wal'));
+  t.strictSame(volumeMounts[1], { name: 'wal', mountPath: '/var/lib/kvorum-wal' });
+  const { volumes } = objects['Job/db-kvorum-scale'].spec.template.spec;
+  t.strictSame(volumes[1], { name: 'wal', emptyDir: {} });
+  t.notMatch(JSON.stringify(render(OWN_TLS)), /kvorum.wal/);
+});
+
 t.test('a force has a token', async (t) => {
   const objects = render(OWN_TLS, 'forceNewCluster=db-kvorum-0');
   t.match(settingsOf(objects), { 'force-new-cluster': 'true', 'force-token': /^revision-1-\d+$/ });

@@ -32,6 +32,14 @@ persistence:
   # persistence.storageClass defaults to the cluster's default class. An upgrade cannot change it.
   storageClass: ""
 
+wal:
+  # wal.enabled gives each pod a second volume for its WAL. An upgrade cannot change these values.
+  enabled: false
+  # wal.size is the size of that volume.
+  size: 2Gi
+  # wal.storageClass defaults to the cluster's default class.
+  storageClass: ""
+
 tls:
   # tls.enabled turns on TLS for clients and mTLS for peers. It cannot be changed after the install.
   enabled: true

@@ -24,6 +24,7 @@ import { snapshotStreamOf } from './snapshot-stream.ts';
 export type RestoredMember = {
   readonly dataDir: string;
   /** See RestoreOptions. */
+  readonly walDir?: RestoreOptions['walDir'];
   readonly createLayout?: RestoreOptions['createLayout'];
   readonly mayRemain?: RestoreOptions['mayRemain'];
   readonly origin?: string;
@@ -56,6 +57,7 @@ export async function restoreMember(
   const { dataDir, cluster, nodeId, bumpRevision } = member;
   const { revision } = await restoreDirectory({
     dataDir,
+    walDir: member.walDir,
     nodeId,
     bornId: cluster.clusterId,
     clusterId: clusterIdOf(plan, member),

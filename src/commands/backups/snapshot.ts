@@ -59,6 +59,10 @@ export const SNAPSHOT_RESTORE_FLAGS = {
     describe: 'data directory to create; must be empty or not exist',
     defaultDescription: 'data, or NAME.etcd for etcdutl',
   },
+  'wal-dir': {
+    ...TAKES.directory,
+    describe: 'directory for the write-ahead log, on a disk of its own',
+  },
   name: { ...TAKES.text, describe: 'name in --initial-cluster of the member to restore' },
   'initial-cluster': {
     ...TAKES.text,

@@ -176,6 +176,7 @@ const GENERAL: [string, EtcdFlag][] = [
   ...flags('string', 'used', [
     ['name', 'default', 'Name of this member'],
     ['data-dir', '', 'Directory that holds the write-ahead log and the store (default: NAME.etcd)'],
+    ['wal-dir', '', 'Directory for the write-ahead log, on a disk of its own'],
     ['listen-peer-urls', 'http://localhost:2380', 'URLs to listen on for peers'],
     ['listen-client-urls', 'http://localhost:2379', 'URLs to listen on for etcd clients'],
     ['listen-client-http-urls', '', 'More URLs to listen on for clients; all serve gRPC and HTTP'],
@@ -301,13 +302,6 @@ const REJECTED: [string, EtcdFlag][] = [
 
 /** Flags without effect in kvorum, grouped by the reason that is logged. */
 const IGNORED: [string, EtcdFlag][] = [
-  ...flags('string', 'ignored', [
-    [
-      'wal-dir',
-      '',
-      "kvorum imports etcd's WAL from there, but keeps its own in the data directory",
-    ],
-  ]),
   ...flagGroup('string', 'ignored', 'kvorum has no proxy mode; it exits if the cluster is full', {
     'discovery-fallback': 'exit',
   }),

@@ -29,6 +29,9 @@ import { invalidFlagsError, readClientUrls, readListenUrls } from './urls.ts';
 /** Reads a flag, or its default. */
 type Option = (name: string) => string;
 
+const NO_LINK_WARNING =
+  '--wal-dir does not move the WAL, because --regular-files-only forbids the link to it';
+
 /** Builds and validates the configuration. @throws CommandError, ServerError, KvorumError */
 export function readEtcdConfig({ given, warnings }: EtcdOptions, terminal: Terminal): ServerConfig {
   const option: Option = (name) => optionOf(given, name);
@@ -47,10 +50,13 @@ export function readEtcdConfig({ given, warnings }: EtcdOptions, terminal: Termi
     parseBoolean(option('force-new-cluster')),
     given.has('initial-advertise-peer-urls'),
   );
+  const walDir = option('wal-dir') || undefined;
+  const hasOnlyRegularFiles = parseBoolean(option('regular-files-only'));
   return {
     ...tuning,
     name: initial.name,
     dataDir: dataDirOf(given),
+    walDir: hasOnlyRegularFiles ? undefined : walDir,
     listenPeerUrls: listenPeers,
     advertisePeerUrls: initial.peers,
     listenClientUrls: ui === undefined ? listenClients : [...listenClients, { ...ui, ...uiScheme }],
@@ -62,11 +68,7 @@ export function readEtcdConfig({ given, warnings }: EtcdOptions, terminal: Termi
     tls: tls.settings,
     selfSigned: tls.selfSigned,
     log: { ...readEtcdLog(given, terminal), hasEtcdMessages: true },
-    etcdImport: {
-      token: initial.token,
-      walDir: option('wal-dir') || undefined,
-      hasOnlyRegularFiles: parseBoolean(option('regular-files-only')),
-    },
+    etcdImport: { token: initial.token, walDir, hasOnlyRegularFiles },
     followsRestore: true,
     forceNewCluster,
     skipsFsync: settings.get('unsafe-no-fsync'),
@@ -75,6 +77,7 @@ export function readEtcdConfig({ given, warnings }: EtcdOptions, terminal: Termi
       ...featureGateWarnings(given),
       ...rotationWarnings(given),
       ...tls.warnings,
+      ...(walDir !== undefined && hasOnlyRegularFiles ? [NO_LINK_WARNING] : []),
     ],
   };
 }

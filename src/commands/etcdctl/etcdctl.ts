@@ -35,7 +35,6 @@ export const IGNORED_FLAGS = {
   debug: { type: 'boolean' },
   'max-recv-bytes': { type: 'string' },
   'initial-memory-map-size': { type: 'string' },
-  'wal-dir': { type: 'string' },
   'no-descriptions': { type: 'boolean' },
 } as const satisfies Flags;
 

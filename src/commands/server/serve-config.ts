@@ -41,6 +41,7 @@ export function readServeConfig(settings: ServerSettings, terminal: Terminal): S
     ...(isReplica ? withPodListeners(addresses) : addresses),
     name: settings.get('name') ?? (isReplica ? own.address.split('.')[0] : undefined),
     dataDir,
+    walDir: settings.get('wal-dir'),
     bootstrap,
     placement: readPlacement(settings),
     publishes: bootstrap.kind === 'join' || isReplica ? 'once' : 'never',

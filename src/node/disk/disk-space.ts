@@ -11,6 +11,8 @@
  *
  * A cleanup returns nothing to the file system until the store is defragmented. The threshold
  * therefore falls with the share of the file that can be reused, down to a quarter of the margin.
+ *
+ * A WAL on a disk of its own has the same two thresholds there, and all its free space is spare.
  */
 
 import { FLUSH_MS, type Store, UNFLUSHED_BYTES_MAX } from '../../../include/kvstore.ts';
@@ -19,7 +21,7 @@ import { DEADLINE_CHECK_MS, type LogIndex } from '../../../include/node.ts';
 import type { Clock } from '../../base/clock.ts';
 import { entryAt, lastIndexOf, sizeOf } from '../raft/log.ts';
 import type { Raft } from '../raft/raft.ts';
-import type { SpaceSample } from './disk.ts';
+import type { FreeSpace, SpaceSample } from './disk.ts';
 
 const MIB = 1024 * 1024;
 
@@ -87,6 +89,8 @@ export class DiskSpace {
   #logBytesMax = Number.POSITIVE_INFINITY;
   /** Spare bytes above the threshold, as last measured. */
   #headroomBytes = Number.POSITIVE_INFINITY;
+  /** The same on the WAL's own disk, if it has one. */
+  #walHeadroomBytes = Number.POSITIVE_INFINITY;
   /** Bytes needed by writes that were accepted since that measurement began. */
   #reservedBytes = 0;
   #isMeasuring = false;
@@ -121,7 +125,7 @@ export class DiskSpace {
   /** Counts a write that the leader accepts, so that a burst cannot outrun the measurements. */
   reserve(sizeBytes: number): void {
     this.#reservedBytes += (1 + FLUSH_FACTOR) * sizeBytes;
-    if (this.#reservedBytes > this.#headroomBytes) this.#isLow = true;
+    if (this.#reservedBytes > this.#headroomBytes || this.#walLeftBytes() < 0) this.#isLow = true;
   }
 
   /** Measures the disk now. The space of a disk that cannot be measured counts as unlimited. */
@@ -141,7 +145,8 @@ export class DiskSpace {
     const durableIndex = store.durableApplied();
     const isBusy =
       lastIndex !== this.#measuredLastIndex || durableIndex !== this.#measuredDurableIndex;
-    const busyPollMs = this.#isAmple ? AMPLE_POLL_MS : DEADLINE_CHECK_MS;
+    const isAmple = this.#isAmple && this.#walHeadroomBytes >= AMPLE_BYTES;
+    const busyPollMs = isAmple ? AMPLE_POLL_MS : DEADLINE_CHECK_MS;
     const pollMs = this.#isLow ? DEADLINE_CHECK_MS : isBusy ? busyPollMs : IDLE_POLL_MS;
     if (nowMs - this.#measuredMs < pollMs) return;
     this.#measuredMs = nowMs;
@@ -156,6 +161,11 @@ export class DiskSpace {
       this.#reservedBytes -= countedBytes;
       this.#evaluate(sample, demand);
     });
+  }
+
+  /** Returns the headroom on the WAL's own disk, where each accepted write takes its size once. */
+  #walLeftBytes(): number {
+    return this.#walHeadroomBytes - this.#reservedBytes / (1 + FLUSH_FACTOR);
   }
 
   #demand(): Demand {
@@ -193,9 +203,10 @@ export class DiskSpace {
       // Without a measurement, only a write that fails shows that the disk is full.
       this.#isLow = false;
       this.#headroomBytes = Number.POSITIVE_INFINITY;
+      this.#walHeadroomBytes = Number.POSITIVE_INFINITY;
       return;
     }
-    const { freeBytes, storeFileBytes } = sample;
+    const { freeBytes, storeFileBytes, wal } = sample;
     const marginBytes = marginOf(sample);
     // The file is longer than the store by what earlier flushes allocated in advance.
     const allocatedBytes = Math.max(0, storeFileBytes - sizeBytes);
@@ -204,26 +215,37 @@ export class DiskSpace {
     const thresholdBytes = (marginBytes * (1 + 3 * inUseShare)) / 4;
     const hysteresisBytes = this.#isLow ? marginBytes / 16 : 0;
     this.#headroomBytes = spareBytes - thresholdBytes;
-    this.#isLow = this.#headroomBytes - this.#reservedBytes < hysteresisBytes;
+    this.#walHeadroomBytes = wal ? wal.freeBytes - marginOf(wal) : Number.POSITIVE_INFINITY;
+    const isWalLow = wal && this.#walLeftBytes() < (this.#isLow ? marginOf(wal) / 16 : 0);
+    this.#isLow = isWalLow || this.#headroomBytes - this.#reservedBytes < hysteresisBytes;
     this.#isAmple = freeBytes >= AMPLE_BYTES;
-    const isTight = spareBytes < 4 * marginBytes;
-    this.#logBytesMax = isTight ? Math.ceil(marginBytes / 8) : Number.POSITIVE_INFINITY;
-    this.#logChange(freeBytes, Math.ceil(freeBytes - this.#headroomBytes + this.#reservedBytes));
+    this.#logBytesMax = Math.min(
+      logBytesMaxOf(sample, spareBytes),
+      wal ? logBytesMaxOf(wal, wal.freeBytes) : Number.POSITIVE_INFINITY,
+    );
+    const reserveBytes = Math.ceil(freeBytes - this.#headroomBytes + this.#reservedBytes);
+    if (isWalLow)
+      this.#logChange(wal.freeBytes, marginOf(wal), 'free space on the disk of --wal-dir');
+    else this.#logChange(freeBytes, reserveBytes, 'free disk space, or delete keys and compact');
   }
 
-  #logChange(freeBytes: number, reserveBytes: number): void {
+  #logChange(freeBytes: number, reserveBytes: number, remedy: string): void {
     const { log, clock } = this.#options;
     const nowMs = clock.nowMs();
     this.#lowSinceMs = this.#isLow ? (this.#lowSinceMs ?? nowMs) : undefined;
     const isSettled = nowMs - (this.#lowSinceMs ?? nowMs) >= LOW_SETTLED_MS;
     if (isSettled === this.#isLowLogged) return;
     this.#isLowLogged = isSettled;
-    const remedy = 'free disk space, or delete keys and compact';
     if (isSettled) log.warn('disk space low', { freeBytes, reserveBytes, remedy });
     else log.info('disk space sufficient', { freeBytes });
   }
 }
 
-function marginOf({ totalBytes }: SpaceSample): number {
+function logBytesMaxOf(disk: FreeSpace, spareBytes: number): number {
+  const isTight = spareBytes < 4 * marginOf(disk);
+  return isTight ? Math.ceil(marginOf(disk) / 8) : Number.POSITIVE_INFINITY;
+}
+
+function marginOf({ totalBytes }: FreeSpace): number {
   return Math.min(MARGIN_BYTES_MAX, totalBytes / 8);
 }

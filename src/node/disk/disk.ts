@@ -27,11 +27,17 @@ export type FileId = number;
 /** Called once, with null on success or with the error. */
 export type DiskDone = (error: Error | null) => void;
 
-/** The space on a disk at one moment. */
-export type SpaceSample = {
+/** The space on a file system at one moment. */
+export type FreeSpace = {
   readonly totalBytes: number;
   /** What an unprivileged process can still allocate. */
   readonly freeBytes: number;
+};
+
+/** The space on the store's disk at one moment. */
+export type SpaceSample = FreeSpace & {
+  /** Set if the WAL is on another file system. */
+  readonly wal?: FreeSpace | undefined;
   /** The length of the store's file. */
   readonly storeFileBytes: number;
 };
@@ -62,10 +68,10 @@ export type Disk = {
   /** Also succeeds if the file is already gone. */
   readonly remove: (path: string, done: DiskDone) => void;
   /**
-   * Measures the file system that holds the store's file. Resolves to undefined if that fails.
+   * Measures the file systems of the store's file and the WAL. Resolves to undefined if that fails.
    * A disk of unlimited size leaves it out.
    */
-  readonly measureSpace?: (storeFile: string) => Promise<SpaceSample | undefined>;
+  readonly measureSpace?: (storeFile: string, walPath: string) => Promise<SpaceSample | undefined>;
 };
 
 const { O_CREAT, O_DSYNC, O_RDWR, O_TRUNC } = fs.constants;
@@ -110,17 +116,22 @@ export function createSystemDisk(syncs = true, platform = process.platform): Dis
   };
 }
 
-async function measureSpace(storeFile: string): Promise<SpaceSample | undefined> {
+async function measureSpace(storeFile: string, walPath: string): Promise<SpaceSample | undefined> {
   try {
     // In this order, space that the file takes in between is counted as neither free nor allocated.
-    const { size } = await stat(storeFile);
-    const { bsize, blocks, bavail } = await statfs(storeFile);
-    // Some FUSE and network file systems report no size.
-    if (blocks === 0) return undefined;
-    return { totalBytes: blocks * bsize, freeBytes: bavail * bsize, storeFileBytes: size };
+    const { size, dev } = await stat(storeFile);
+    const space = await measureFileSystem(storeFile);
+    const wal = (await stat(walPath)).dev === dev ? undefined : await measureFileSystem(walPath);
+    return space && { ...space, storeFileBytes: size, wal };
   } catch {
     return undefined;
   }
+}
+
+async function measureFileSystem(path: string): Promise<FreeSpace | undefined> {
+  const { bsize, blocks, bavail } = await statfs(path);
+  // Some FUSE and network file systems report no size.
+  return blocks === 0 ? undefined : { totalBytes: blocks * bsize, freeBytes: bavail * bsize };
 }
 
 async function read(path: string, target: Buffer, offset: number): Promise<void> {

@@ -241,9 +241,12 @@ function diskFamilies({ metrics, background, options: { wal } }: MemberFigures):
 
 function spaceFamilies({ options: { space } }: MemberFigures): MetricFamily[] {
   const { freeBytes = [], totalBytes = [] } = space.sample ?? {};
+  const wal = space.sample?.wal ?? { freeBytes, totalBytes };
   return [
     gauge('kvorum_disk_free_bytes', "Free space on the store's file system.", freeBytes),
     gauge('kvorum_disk_size_bytes', "Size of the store's file system.", totalBytes),
+    gauge('kvorum_wal_disk_free_bytes', "Free space on the WAL's file system.", wal.freeBytes),
+    gauge('kvorum_wal_disk_size_bytes', "Size of the WAL's file system.", wal.totalBytes),
   ];
 }
 

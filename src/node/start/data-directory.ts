@@ -3,6 +3,7 @@
  * member keeps mainly these there; docs/internals/storage.md lists all:
  *
  *   wal/             the write-ahead log (docs/internals/storage.md#write-ahead-log)
+ *   wal-pairing      only if `wal` is a link to a disk of its own (wal-directory.ts)
  *   store/           the applied state
  *   identity         the cluster and the node that own the directory (identity-file.ts)
  *   incarnation      a random id that changes when the directory loses data (incarnation-file.ts)
@@ -43,10 +44,13 @@ import { asideName, moveAside, openIncarnationFile } from './incarnation-file.ts
 import { openRunningFile } from './running-file.ts';
 import { openStandingFiles } from './standing-files.ts';
 import { openStoppedFile } from './stopped-file.ts';
+import { openWalDirectory, type WalDirectory } from './wal-directory.ts';
 
 /** The path of a data directory, and the identity of the member that opens it. */
 export type DataDirectoryOptions = Identity & {
   readonly path: string;
+  /** Where to keep the WAL. Default: where it is, and a new one in the data directory. */
+  readonly walDir?: string | undefined;
   /** Set if the directory is inside etcd's layout. */
   readonly volume?: EtcdVolume | undefined;
 };
@@ -113,13 +117,14 @@ const PROMISE_NAME = 'promise';
  * Opens or creates a data directory, and locks it.
  *
  * @throws NodeFault DirectoryUnusable, DirectoryLocked, DirectoryCorrupt, DirectoryForeign,
- *   DirectoryNewer
+ *   DirectoryNewer; for a WAL directory also LogMissing, LogForeign, LogRolledBack, Configuration
  */
 export async function openDataDirectory(options: DataDirectoryOptions): Promise<DataDirectory> {
   const path = resolve(options.path);
   // A pin detects that the path has come to lead to another directory, as after a mount.
   let pin: DirectoryPin | undefined;
   let lock: DirectoryLock | undefined;
+  let wal: WalDirectory | undefined;
   try {
     makeDirectory(path);
     pin = pinDirectory(path);
@@ -128,9 +133,15 @@ export async function openDataDirectory(options: DataDirectoryOptions): Promise<
     lock = await lockDirectory(path, usesSocketFile);
     // A volume that was mounted at the path meanwhile is not the directory that was locked.
     pin.check();
-    return { ...openFiles(path, options, holdDirectory(lock, pin)), isOpenToOthers };
+    // The next steps may finish interrupted moves. The owner is checked before that, so that
+    // another member's data stays untouched.
+    const stored = checkIdentity(path, options);
+    wal = await openWalDirectory(path, options.walDir, usesSocketFile);
+    const hold = holdDirectory(lock, pin, wal);
+    return { ...openFiles(path, options, stored, hold), isOpenToOthers };
   } catch (error) {
     pin?.release();
+    await wal?.release();
     await lock?.release();
     if (error instanceof NodeFault) throw error;
     throw unusableFault(path, error);
@@ -138,11 +149,16 @@ export async function openDataDirectory(options: DataDirectoryOptions): Promise<
 }
 
 /** This thread's exclusive use of a directory. `guard` wraps most writes of small files. */
-type Hold = { readonly guard: WriteGuard; readonly release: () => Promise<void> };
+type Hold = {
+  readonly guard: WriteGuard;
+  readonly wal: WalDirectory;
+  readonly release: () => Promise<void>;
+};
 
-function holdDirectory(lock: DirectoryLock, pin: DirectoryPin): Hold {
+function holdDirectory(lock: DirectoryLock, pin: DirectoryPin, wal: WalDirectory): Hold {
   let isReleased = false;
   return {
+    wal,
     guard: (write) => {
       // A timer may still fire after the release, when another process may own the files.
       if (isReleased) return;
@@ -154,6 +170,7 @@ function holdDirectory(lock: DirectoryLock, pin: DirectoryPin): Hold {
       if (isReleased) return;
       isReleased = true;
       pin.release();
+      await wal.release();
       await lock.release();
     },
   };
@@ -163,20 +180,25 @@ function holdDirectory(lock: DirectoryLock, pin: DirectoryPin): Hold {
 function openFiles(
   path: string,
   options: DataDirectoryOptions,
-  { guard, release }: Hold,
+  stored: Identity | undefined,
+  { guard, wal, release }: Hold,
 ): Omit<DataDirectory, 'isOpenToOthers'> {
   const walPath = join(path, 'wal');
   const storePath = join(path, 'store');
-  // openIncarnationFile may finish an interrupted move into a set-aside directory. The owner is
-  // checked before that, so that another member's data stays untouched.
-  const stored = checkIdentity(path, options);
   const incarnationFile = openIncarnationFile(path, guard);
   const standingFiles = openStandingFiles(path, guard);
   const identityFile = openIdentityFile(path, stored, options, guard);
-  makeDirectory(walPath);
+  guard(wal.place);
   // `wal/` has a pin of its own, because it can be deleted while the directory stays in place.
   let walPin = pinDirectory(walPath);
   const checkInPlace = (): void => guard(walPin.check);
+  // A full disk must not stop a start or a stop. Only a rollback to this run then goes undetected.
+  const advancePairing = (): void =>
+    ignoreFailure(() => {
+      checkInPlace();
+      guard(wal.advance);
+    });
+  advancePairing();
   const { markStart, markStop, ...runFiles } = openRunFiles(path, options, guard, checkInPlace);
   return {
     path,
@@ -210,13 +232,14 @@ function openFiles(
       if (!hasFiles(walPath)) return undefined;
       const name = asideName(wallMs);
       moveAside(path, name, ['wal']);
-      makeDirectory(walPath);
+      wal.place();
       walPin.release();
       walPin = pinDirectory(walPath);
       return join(path, name);
     },
     close: () => {
       markStop();
+      advancePairing();
       walPin.release();
       return release();
     },

@@ -28,6 +28,13 @@ export function makeDirectory(path: string): void {
   }
 }
 
+/** Checks that this user can write to a directory, or create it. @throws file system errors */
+export function checkCreatable(path: string): void {
+  let existing = path;
+  while (!fs.statSync(existing, { throwIfNoEntry: false })) existing = dirname(existing);
+  fs.accessSync(existing, fs.constants.R_OK | fs.constants.W_OK | fs.constants.X_OK);
+}
+
 /** Returns whether a directory exists and is not empty. */
 export function hasFiles(path: string): boolean {
   return fs.existsSync(path) && fs.readdirSync(path).length > 0;

@@ -6,6 +6,8 @@
  *   cluster 5f0c2a1e9b3d4c78
  *   node 2
  *   born 91d2c07a6e5b3f14       only after a restore or a move (ClusterIds in include/standing.ts)
+ *
+ * While the WAL moves to another disk (wal-directory.ts), the line `format 4` precedes these.
  */
 
 import * as fs from 'node:fs';
@@ -41,6 +43,7 @@ export type IdentityFile = {
 export const IDENTITY_NAME = 'identity';
 
 const INCARNATIONS_FORMAT = 'format 3';
+const MOVING_WAL_LINE = 'format 4\n';
 const IDENTITY_BYTES_MAX = 4096;
 const IDENTITY_PATTERN =
   /^format (\d{1,9})\ncluster ([0-9a-f]{16})\nnode (\d{1,10})\n(?:born ([0-9a-f]{16})\n)?$/;
@@ -97,7 +100,7 @@ export function rewriteIdentity({ path }: { readonly path: string }, identity: I
 export function readIdentity(path: string): Identity | undefined {
   const identityPath = join(resolve(path), IDENTITY_NAME);
   try {
-    return parseIdentity(fs.readFileSync(identityPath, 'utf8'), identityPath);
+    return parseIdentity(readText(path), identityPath);
   } catch (error) {
     if (error instanceof NodeFault) throw error;
     if (codeOf(error) === 'ENOENT') return undefined;
@@ -107,8 +110,28 @@ export function readIdentity(path: string): Identity | undefined {
 
 /** Returns what `DataDirectory.holdsIncarnations` would be. @throws file system errors */
 export function hasIncarnationsFormat(path: string): boolean {
+  return startsWith(path, INCARNATIONS_FORMAT);
+}
+
+/** Returns whether a move of the WAL has begun and not ended. @throws file system errors */
+export function isMovingWal(path: string): boolean {
+  return startsWith(path, MOVING_WAL_LINE);
+}
+
+/** Records that in a locked directory that has an identity. @throws NodeFault; system errors */
+export function saveMovingWal(path: string, isMoving: boolean): void {
+  writeFileAtomically(path, IDENTITY_NAME, `${isMoving ? MOVING_WAL_LINE : ''}${readText(path)}`);
+}
+
+function startsWith(path: string, text: string): boolean {
   const file = join(path, IDENTITY_NAME);
-  return fs.existsSync(file) && fs.readFileSync(file, 'utf8').startsWith(INCARNATIONS_FORMAT);
+  return fs.existsSync(file) && fs.readFileSync(file, 'utf8').startsWith(text);
+}
+
+/** Reads the file without the line that marks a move. */
+function readText(path: string): string {
+  const text = fs.readFileSync(join(path, IDENTITY_NAME), 'utf8');
+  return text.startsWith(MOVING_WAL_LINE) ? text.slice(MOVING_WAL_LINE.length) : text;
 }
 
 /** Returns the directory's identity, if it has one. Throws if that is another member's. */

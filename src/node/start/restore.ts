@@ -9,7 +9,7 @@
 
 import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
-import { dirname, join, resolve } from 'node:path';
+import { dirname, join, relative, resolve } from 'node:path';
 import type { SnapshotChanges, StoreLocation } from '../../../include/kvstore.ts';
 import {
   type Configuration,
@@ -34,6 +34,7 @@ import { openWal } from '../wal/wal.ts';
 import { type DataDirectory, openDataDirectory } from './data-directory.ts';
 import { DIRECTORY_MODE } from './directory-files.ts';
 import { IDENTITY_NAME, rewriteIdentity } from './identity-file.ts';
+import { checkWalDirectoryUsable } from './wal-directory.ts';
 
 /** The name of the file that records where a restored directory's state came from. */
 export const ORIGIN_NAME = 'origin';
@@ -53,6 +54,8 @@ const IGNORED_NAMES = [DRAFT_NAME, 'lost+found'];
 export type RestoreOptions = {
   /** The destination, which must be empty or not exist. */
   readonly dataDir: string;
+  /** Where to keep the WAL. No other data directory may own it. */
+  readonly walDir?: string | undefined;
   /** Creates subdirectories in the destination, and returns the one for the node's files. */
   readonly createLayout?: ((root: string) => string) | undefined;
   /** Returns true for an entry that may remain in a destination that is otherwise empty. */
@@ -150,19 +153,27 @@ export async function adoptRestoredCluster(
 /**
  * Creates the restored data directory.
  *
- * @throws NodeFault, StoreError, KvorumError (as rejection), leaving no files behind
+ * @throws NodeFault, StoreError, KvorumError (as rejection), leaving no incomplete directory
  */
 export async function restoreDirectory(options: RestoreOptions): Promise<RestoredStore> {
   const path = resolve(options.dataDir);
   const exists = fs.existsSync(path);
   if (exists) checkEmpty(path, options.mayRemain);
+  const { walDir, clusterId, nodeId } = options;
+  checkWalDirectoryUsable(path, walDir);
   const draft = exists ? join(path, DRAFT_NAME) : `${path}${DRAFT_NAME}`;
   try {
     fs.rmSync(draft, { recursive: true, force: true });
-    const restored = await fillDirectory(options.createLayout?.(draft) ?? draft, options);
+    const nodeDraft = options.createLayout?.(draft) ?? draft;
+    const restored = await fillDirectory(nodeDraft, options);
     if (exists) moveContent(draft, path);
     else fs.renameSync(draft, path);
     syncDirectoryNow(exists ? path : dirname(path));
+    if (walDir !== undefined) {
+      // Opening moves the WAL. After a crash before that, the member's first start does.
+      const nodeDir = join(path, relative(draft, nodeDraft));
+      await (await openDataDirectory({ path: nodeDir, walDir, clusterId, nodeId })).close();
+    }
     return restored;
   } catch (cause) {
     if (fs.existsSync(draft)) fs.rmSync(draft, { recursive: true, force: true });

@@ -148,6 +148,11 @@ const MEMBER_SETTINGS = inGroup(SettingGroup.Member, {
     default: 'data',
     description: 'Directory that holds the write-ahead log and the store',
   },
+  'wal-dir': {
+    type: text('a directory path'),
+    isServeOnly: true,
+    description: 'Directory for the write-ahead log, on a disk of its own',
+  },
   name: {
     type: text('a name'),
     isServeOnly: true,

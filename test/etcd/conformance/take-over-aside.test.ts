@@ -1,7 +1,8 @@
 /** Once kvorum has a data directory, neither etcd nor a copy job gets old data from it. */
 
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
+import { hash } from 'node:crypto';
+import { mkdirSync, readdirSync, readFileSync, realpathSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { Child } from '../../support/child.ts';
@@ -50,9 +51,15 @@ function createSite(t: Test, hasWalDir = false) {
 for (const hasWalDir of [false, true]) {
   const name = `a takeover ${hasWalDir ? 'with' : 'without'} --wal-dir`;
   t.test(`${name} shuts etcd out, and keeps its files`, needs('etcd'), async (t) => {
-    const { flags, path, runEtcd, startKvorum, checkShutOut } = createSite(t, hasWalDir);
+    const { directory, flags, path, runEtcd, startKvorum, checkShutOut } = createSite(t, hasWalDir);
     await runEtcd('old');
     const database = readFileSync(path('snap/db'));
+    const walDir = hasWalDir ? join(directory, 'wal') : path('wal');
+    const readWal = () =>
+      readdirSync(walDir)
+        .filter((name) => name !== 'kvorum-wal')
+        .map((name) => [name, hash('sha1', readFileSync(join(walDir, name)))]);
+    const wal = readWal();
     const first = await startKvorum();
     await put(first.endpoint, 'new');
     await first.node.stop('SIGKILL');
@@ -61,8 +68,15 @@ for (const hasWalDir of [false, true]) {
     const second = await startKvorum();
     t.equal(await get(second.endpoint), 'new');
     await second.node.stop('SIGTERM');
+    t.strictSame(readWal(), wal);
+    t.equal(realpathSync(path('kvorum/wal')).startsWith(walDir), hasWalDir);
 
     rmSync(path('kvorum'), { recursive: true });
+    if (hasWalDir) {
+      const unpaired = await runCommand(['etcd', ...flags, ...(await freeUrlFlags())]);
+      t.match(unpaired, { code: 1, errorOutput: /belongs to another data directory/ });
+      rmSync(join(walDir, 'kvorum-wal/owner'));
+    }
     const lost = await runCommand(['etcd', ...flags, ...(await freeUrlFlags())]);
     t.match(lost, { code: 1, errorOutput: /has taken over .* but .*kvorum is missing/ });
     rmSync(path('snap'));

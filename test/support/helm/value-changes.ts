@@ -47,6 +47,7 @@ export const REFUSED: Readonly<Record<string, RegExp>> = {
   'tls.enabled=false': /tls.enabled and clusterDomain cannot be changed/,
   'persistence.size=9Gi': /persistence cannot be changed/,
   'persistence.storageClass=other': /persistence cannot be changed/,
+  'wal.enabled=true,wal.size=1Gi,wal.storageClass=other': /wal cannot be changed/,
   'podSecurityContext.runAsUser=7': /runAsUser cannot be changed/,
   'securityContext.runAsUser=7': /runAsUser cannot be changed/,
   'enabled=false': /enabled=false has no effect/,

@@ -236,6 +236,15 @@ tests:
       - expr: *KvorumDiskNearlyFull
         eval_time: 10m
         exp_samples: [{ labels: '{job="kvorum", instance="a"}', value: 1 }]
+  - name: "KvorumDiskNearlyFull: the disk of the WAL"
+    interval: 1m
+    input_series:
+      - { series: 'kvorum_wal_disk_free_bytes{job="kvorum", instance="a"}', values: 14x20 }
+      - { series: 'kvorum_wal_disk_size_bytes{job="kvorum", instance="a"}', values: 100x20 }
+    promql_expr_test:
+      - expr: *KvorumDiskNearlyFull
+        eval_time: 10m
+        exp_samples: [{ labels: '{job="kvorum", instance="a"}', value: 1 }]
   - name: "KvorumDiskStalled: a stall that lasts"
     interval: 1m
     input_series:

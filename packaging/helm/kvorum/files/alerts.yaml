@@ -156,6 +156,8 @@ groups:
         expr: |
           kvorum_disk_free_bytes{job=~".*kvorum.*"}
           / kvorum_disk_size_bytes{job=~".*kvorum.*"} < 0.15
+          or kvorum_wal_disk_free_bytes{job=~".*kvorum.*"}
+          / kvorum_wal_disk_size_bytes{job=~".*kvorum.*"} < 0.15
         for: 10m
         labels: { severity: warning }
         annotations:

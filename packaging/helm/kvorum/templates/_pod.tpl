@@ -38,6 +38,9 @@ upgraded restarts with the settings of its own revision. `extraEnv` overrides th
 {{- define "kvorum.serverArgs" -}}
 - serve
 - --data-dir=/var/lib/kvorum/data
+{{- if (.Values.wal).enabled }}
+- --wal-dir=/var/lib/kvorum-wal
+{{- end }}
 - --listen=$(POD_NAME).{{ include "kvorum.peerDomain" . }}:7001
 {{- end -}}
 
@@ -127,6 +130,10 @@ backup-identity: {{ quote . }}
 {{- define "kvorum.volumeMounts" -}}
 - name: data
   mountPath: /var/lib/kvorum
+{{- if (.Values.wal).enabled }}
+- name: wal
+  mountPath: /var/lib/kvorum-wal
+{{- end }}
 - name: tmp
   mountPath: /tmp
 {{- range prepend (include "kvorum.secrets" . | fromYaml | keys | sortAlpha) "config" }}
@@ -143,7 +150,7 @@ backup-identity: {{ quote . }}
 {{- end }}
 {{- end -}}
 
-{{/* The volumes, except `data`. A check reports a missing Secret, where a member waits for it. */}}
+{{/* The volumes, except the claims. A check reports a missing Secret, where a member waits for it. */}}
 {{- define "kvorum.volumes" -}}
 - name: tmp
   emptyDir: {}

@@ -8,6 +8,10 @@ affinity: {{ toJson . }}
 volumes:
   - name: data
     emptyDir: {}
+  {{- if (.Values.wal).enabled }}
+  - name: wal
+    emptyDir: {}
+  {{- end }}
   {{- include "kvorum.volumes" (set (pick . "Values" "Release" "Chart") "isCheck" true) | nindent 2 }}
 {{- end -}}
 

@@ -69,6 +69,10 @@
 {{- if and $persistence (ne $persistence (toJson $.Values.persistence)) }}
 {{- fail (printf "persistence cannot be changed from %s: resize the PersistentVolumeClaims instead" $persistence) }}
 {{- end }}
+{{- $wal := dig "metadata" "annotations" "kvorum/wal" "" . }}
+{{- if ne $wal (ternary (toJson $.Values.wal) "" (($.Values.wal).enabled | default false)) }}
+{{- fail (printf "wal cannot be changed from %s: a StatefulSet keeps the volumes of its install" ($wal | default "disabled")) }}
+{{- end }}
 {{- /* The data is private to its owner. Kubernetes opens it to a group only if fsGroup changes. */}}
 {{- $pod := .spec.template.spec }}
 {{- $owner := coalesce ((first $pod.containers).securityContext).runAsUser ($pod.securityContext).runAsUser | int }}

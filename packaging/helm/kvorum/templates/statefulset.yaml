@@ -1,6 +1,11 @@
 {{- include "kvorum.validate" . }}
 {{- $name := include "kvorum.name" . }}
 {{- $fixed := dict "kvorum/peers" (include "kvorum.peers" .) "kvorum/persistence" (toJson .Values.persistence) }}
+{{- $claims := dict "data" .Values.persistence }}
+{{- if (.Values.wal).enabled }}
+{{- $_ := set $fixed "kvorum/wal" (toJson .Values.wal) }}
+{{- $_ := set $claims "wal" .Values.wal }}
+{{- end }}
 {{- $delay := int .Values.shutdownDelaySeconds }}
 {{- $selector := dict "matchLabels" (include "kvorum.selector" . | fromYaml) }}
 {{- $affinity := deepCopy .Values.affinity }}
@@ -106,15 +111,17 @@ spec:
       volumes:
         {{- include "kvorum.volumes" . | nindent 8 }}
   volumeClaimTemplates:
+    {{- range $claim, $volume := $claims }}
     - apiVersion: v1
       kind: PersistentVolumeClaim
       metadata:
-        name: data
+        name: {{ $claim }}
       spec:
         accessModes: [ReadWriteOnce]
-        {{- with .Values.persistence.storageClass }}
+        {{- with $volume.storageClass }}
         storageClassName: {{ . | quote }}
         {{- end }}
         resources:
           requests:
-            storage: {{ .Values.persistence.size | quote }}
+            storage: {{ $volume.size | quote }}
+    {{- end }}

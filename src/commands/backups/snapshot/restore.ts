@@ -62,6 +62,7 @@ export async function restoreSnapshot(
     const clusterId = restoredClusterId(cluster.clusterId, sha256, token, bumpRevision);
     const { revision } = await restoreDirectory({
       dataDir,
+      walDir: member.walDir,
       createLayout: member.createLayout,
       mayRemain: member.mayRemain,
       nodeId,
@@ -98,6 +99,7 @@ export async function readRestoredMember(
   const hasEtcdDefault = isEtcdctl && isEtcdMember && !settings.isGiven('data-dir');
   return {
     dataDir: hasEtcdDefault ? `${self.name}.etcd` : settings.get('data-dir'),
+    walDir: settings.get('wal-dir'),
     createLayout: isEtcdMember ? createLayout : undefined,
     mayRemain: isDowngradeLink,
     cluster,

@@ -30,7 +30,6 @@ const IGNORED = [
   'socket-reuse-address',
   'socket-reuse-port',
   'v2-deprecation',
-  'wal-dir',
 ];
 
 t.test('every etcd 3.7 flag is known, and only the expected ones are unused', async (t) => {

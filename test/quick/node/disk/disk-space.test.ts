@@ -8,7 +8,15 @@ const MIB = 1024 * 1024;
 
 /** A member on a disk of 100 GiB, whose margin is therefore 64 MiB. Sizes are in MiB. */
 function start(revision = 1, storedChangeCount = 0) {
-  const state = { free: 1_000, size: 100, inUse: 100, allocated: 0, keys: 0, isHung: false };
+  const state = {
+    free: 1_000,
+    size: 100,
+    inUse: 100,
+    allocated: 0,
+    keys: 0,
+    isHung: false,
+    walFree: -1,
+  };
   const events: string[] = [];
   const note = (event: string): void => void events.push(event);
   let nowMs = 0;
@@ -29,7 +37,9 @@ function start(revision = 1, storedChangeCount = 0) {
       measured += 1;
       if (state.isHung) await new Promise(() => {});
       const storeFileBytes = (state.size + state.allocated) * MIB;
-      return { totalBytes: 102_400 * MIB, freeBytes: state.free * MIB, storeFileBytes };
+      const wal =
+        state.walFree < 0 ? undefined : { totalBytes: 256 * MIB, freeBytes: state.walFree * MIB };
+      return { totalBytes: 102_400 * MIB, freeBytes: state.free * MIB, storeFileBytes, wal };
     },
   });
   const isLowWith = async (change: Partial<typeof state>): Promise<boolean> => {
@@ -50,6 +60,21 @@ t.test('a disk is low below the margin, and each change is logged once', async (
   t.ok(await isLowWith({ free: 65 }), 'it does not flicker at the threshold');
   t.notOk(await isLowWith({ free: 70 }));
   t.strictSame(events, ['disk space low', 'disk space sufficient']);
+});
+
+t.test("the WAL's own disk has its own margin, here 32 MiB", async (t) => {
+  const { space, isLowWith } = start();
+  t.notOk(await isLowWith({ walFree: 129 }));
+  t.notOk(space.isTight);
+  t.notOk(await isLowWith({ walFree: 40 }));
+  t.equal(space.logBytesMax, 4 * MIB, 'the WAL is kept short');
+  space.reserve(7 * MIB);
+  t.notOk(space.isLow);
+  space.reserve(2 * MIB);
+  t.ok(space.isLow, 'a burst counts before the next measurement');
+  t.ok(await isLowWith({ walFree: 31 }));
+  t.notOk(await isLowWith({ walFree: 40 }));
+  t.ok(await isLowWith({ walFree: 200, free: 63 }), "the store's disk still counts");
 });
 
 t.test('a store with many keys reserves the space to delete them all', async (t) => {

@@ -119,7 +119,7 @@ t.test('a different cluster id or node id is refused', async (t) => {
 
 t.test('a newer format and a corrupt identity are refused', async (t) => {
   const cases = [
-    ['format 4\nanything\n', FaultKind.DirectoryNewer],
+    ['format 5\nanything\n', FaultKind.DirectoryNewer],
     ['', FaultKind.DirectoryCorrupt],
     ['format 1\n', FaultKind.DirectoryCorrupt],
     ['format 0\ncluster 0000000000000abc\nnode 1\n', FaultKind.DirectoryCorrupt],
