@@ -6,9 +6,14 @@
 
 import t from 'tap';
 import { ACCIDENTS } from '../../support/sim/recovery/accidents.ts';
+import { DISK_ACCIDENTS } from '../../support/sim/recovery/disk-accidents.ts';
 import { OPENINGS } from '../../support/sim/recovery/openings.ts';
 import { UndetectableCase } from '../../support/sim/recovery/properties.ts';
-import { type RecoveryOutcome, runRecovery } from '../../support/sim/recovery/run.ts';
+import {
+  generateVariant,
+  type RecoveryOutcome,
+  runRecovery,
+} from '../../support/sim/recovery/run.ts';
 import { SimFailure, sumOf } from '../../support/sim/run-seed.ts';
 
 /** The suite runs seeds 1 to this. */
@@ -27,6 +32,8 @@ const EXPECTED_EVENTS = [
   ],
   ...['option followed: start', 'option followed: force', 'option followed: restore'],
   ...['exit: member-removed', 'exit: directory-replaced'],
+  ...['exit: log-foreign', 'exit: log-rolled-back', 'disks of one run are mixed'],
+  ...['right disk returns', 'other disk is given up'],
   ...['log: member stopped serving', 'log: WAL lost, continuing from the store'],
   ...['log: data directory was rolled back', 'log: rejoining the cluster without a vote'],
   ...['last copy destroyed by a fault', UndetectableCase.Unwitnessed, UndetectableCase.RolledBack],
@@ -74,7 +81,10 @@ t.test('no combination of accidents violates a recovery rule', async (t) => {
   // Guard against vacuous runs, which would pass too.
   const counts = sumOf(outcomes.map((outcome) => outcome.counts));
   t.ok((counts['write acknowledged'] ?? 0) > 10 * SEEDS, 'writes are acknowledged');
-  for (const name of [...Object.keys({ ...ACCIDENTS, ...OPENINGS }), ...EXPECTED_EVENTS]) {
+  for (const name of [
+    ...Object.keys({ ...ACCIDENTS, ...DISK_ACCIDENTS, ...OPENINGS }),
+    ...EXPECTED_EVENTS,
+  ]) {
     t.ok((counts[name] ?? 0) > 0, `happens: ${name}`);
   }
 });
@@ -90,8 +100,10 @@ t.test('a member stops when rollbacks have split its cluster', async (t) => {
 t.test('the rules and the advice hold in the seeds that once broke them', async (t) => {
   for (const [seed, situation] of REGRESSIONS)
     await t.resolves(runRecovery(seed, { variant: {} }), situation);
-  for (const [seed, situation] of VARIANT_REGRESSIONS)
-    await t.resolves(runRecovery(seed), situation);
+  for (const [seed, situation] of VARIANT_REGRESSIONS) {
+    const variant = { ...generateVariant(seed), diskAccident: undefined };
+    await t.resolves(runRecovery(seed, { variant }), situation);
+  }
 });
 
 t.test('a seed gives the same run in any order', async (t) => {

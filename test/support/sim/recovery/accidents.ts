@@ -188,7 +188,8 @@ export function replaceVolume({ site, copies }: Stage, machine: Machine, volume:
   });
 }
 
-function findImage({ site, images }: Stage, machine: Machine): Volume | undefined {
+/** Returns a copy of one of a machine's file system snapshots, if it has any. */
+export function findImage({ site, images }: Stage, machine: Machine): Volume | undefined {
   const own = images.filter((image) => image.machine === machine);
   return own.length === 0 ? undefined : site.pick(own).volume.copy();
 }

@@ -74,6 +74,7 @@ export class Checker implements RunObserver, WorkloadObserver {
   onOpening({ volume, machine, force }: Run): void {
     const { provenance } = volume;
     const { nowMs } = this.#site.world;
+    must(provenance.mix !== 'unpaired', Property.OneLog, () => `${machine.name} mixes its disks`);
     const standIn = this.#openings.find((each) => {
       return each.machine === machine && each.number > provenance.lastRun;
     });
@@ -254,8 +255,11 @@ function memoryLossOf({ provenance }: Volume, hadStandIn: boolean): MemoryLoss['
 
 /** Returns whether the simulator has done something to a directory that explains a fault. */
 function explainsExit({ volume, machine }: Run, { kind }: NodeFault): boolean {
-  const { isWalDamaged } = volume.provenance;
+  const { isWalDamaged, mix } = volume.provenance;
+  if (mix === 'unpaired') return true;
   switch (kind) {
+    case FaultKind.StoreBehind:
+      return mix === 'paired';
     case FaultKind.LogCorrupt:
     case FaultKind.LogMissing:
       return isWalDamaged;

@@ -282,6 +282,7 @@ export class Run {
   async #findIdentity(flags: Flags): Promise<MemberIdentity> {
     const { machine, process } = this;
     const { site, observer } = machine.options;
+    machine.volume.checkPairing();
     await observer.onStarting(this);
     if (process.isDead) return new Promise(() => {});
     const known = machine.volume.identity;

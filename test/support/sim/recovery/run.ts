@@ -25,6 +25,7 @@ import {
 import { type Diagnose, followAdvice } from './advice/follow.ts';
 import { Backups } from './backups.ts';
 import { Checker } from './checker.ts';
+import { DISK_ACCIDENTS } from './disk-accidents.ts';
 import { hasData } from './histories.ts';
 import { Machine, type MachineOptions } from './machine.ts';
 import { OPENINGS, type Opening } from './openings.ts';
@@ -50,6 +51,8 @@ export type Variant = {
   readonly autoRestores?: boolean;
   /** Whether a majority of empty members founds a cluster, as on one host. Default: true. */
   readonly assumesOneHost?: boolean;
+  /** The one of DISK_ACCIDENTS that follows the other accidents, if any. */
+  readonly diskAccident?: string | undefined;
 };
 
 /** Options for running a seed. */
@@ -97,6 +100,9 @@ const ADVICE_ONE_IN = 3;
 /** One seed in this many begins with each opening. */
 const OPENING_ONE_IN = 8;
 
+/** One seed in this many has each accident of a single disk. */
+const DISK_ACCIDENT_ONE_IN = 16;
+
 /** Runs a seed, and replays it for each further option of its diagnosis. @throws SimFailure */
 export async function runRecovery(
   seed: number,
@@ -119,13 +125,14 @@ export async function runRecovery(
 }
 
 /** Has its own generator, so that the rest of a seed does not depend on it. */
-function generateVariant(seed: number): Variant {
+export function generateVariant(seed: number): Variant {
   const { below } = createRandom(~seed >>> 0);
   return {
     opening: (Object.keys(OPENINGS) as Opening[])[below(OPENING_ONE_IN)],
     tailEntriesMax: [1, 3, undefined][below(3)],
     autoRestores: below(4) === 0,
     assumesOneHost: below(3) === 0,
+    diskAccident: Object.keys(DISK_ACCIDENTS)[below(DISK_ACCIDENT_ONE_IN)],
   };
 }
 
@@ -171,6 +178,7 @@ async function playSeed(seed: number, options: RecoveryOptions, optionSlot: numb
     await buildCluster(stage);
     if (opening !== undefined) await playOpening(stage, opening, () => !isAwaited);
     await injectAccidents(stage, options.accidents);
+    if (variant.diskAccident !== undefined) await strikeOneDisk(stage, variant.diskAccident);
     if (isAdvised) {
       if (site.oneIn(2)) await takeSecondSteps(stage);
       optionCount = await followAdvice(stage, checker, optionSlot, options.diagnose);
@@ -282,6 +290,17 @@ async function injectAccidents(
     await ACCIDENTS[name]!(stage, victims);
     left -= 1;
   }
+}
+
+/** Loses or rolls back one of the victims' two disks. A recent snapshot may be of the same run. */
+async function strikeOneDisk(stage: Stage, name: string): Promise<void> {
+  const { site } = stage;
+  await pause(site, PAUSES_MS);
+  if (site.oneIn(2)) takeCopies(stage);
+  await pause(site, PAUSES_MS);
+  const victims = chooseVictims(site, stage.isAdvised);
+  report(site, name, victims);
+  await DISK_ACCIDENTS[name]!(stage, victims);
 }
 
 /** Ends the accidents. In some runs, the last ones first last a long time. */

@@ -10,6 +10,7 @@ import type {
 } from '../../../../src/node/start/data-directory.ts';
 import { unusableFault } from '../../../../src/node/start/directory-files.ts';
 import type { Identity } from '../../../../src/node/start/identity-file.ts';
+import { checkPairing, type PairingFacts } from '../../../../src/node/start/wal-pairing.ts';
 import { createFaultDisk, type FaultDisk } from '../../../../src/sim/disk/fault-disk.ts';
 import { createMemoryLocation, type MemoryLocation } from '../../../../src/sim/disk/memory-base.ts';
 import { SimDirectory } from '../../../../src/sim/disk/sim-directory.ts';
@@ -19,6 +20,8 @@ import type { UndetectableCase } from './properties.ts';
 
 /** The path at which every machine mounts its volume. */
 export const DATA_DIR = '/data/0';
+
+const WAL_HOME = '/wal/kvorum-wal';
 
 /** The flushed content of a store. */
 export type Tables = ReturnType<MemoryLocation['save']>;
@@ -46,6 +49,8 @@ export type Provenance = {
   /** Since when another directory last stood in for this one. */
   replacedSinceMs: number;
   isWalDamaged: boolean;
+  /** Set if its two disks are of different times: whether their records still agree. */
+  mix: 'paired' | 'unpaired' | undefined;
   /** When a restore filled it; 0 if none did. */
   restoredMs: number;
   /** Set from the beginning of a forced start until a start succeeds: the incarnation before. */
@@ -66,7 +71,7 @@ export function keysIn(tables: Tables): readonly string[] {
   return [...tables[Table.Keys]!.pairs.keys()];
 }
 
-/** A data directory and the disk that holds it. */
+/** A data directory, its WAL directory, and the disks that hold them. */
 export class Volume {
   readonly disk: FaultDisk;
   readonly home: MemoryLocation;
@@ -78,6 +83,12 @@ export class Volume {
   timeline = '';
   /** Whether the `origin` file names an automatic restore. */
   isAutoRestored = false;
+  /** What the two directories record of each other. */
+  pairing: Pick<PairingFacts, 'own' | 'owner' | 'log'> = {
+    own: undefined,
+    owner: undefined,
+    log: 'unlinked',
+  };
   provenance: Provenance = blankProvenance();
   /** The process that has the store open sets it. */
   flushDelay: () => Promise<void> = () => Promise.resolve();
@@ -110,6 +121,20 @@ export class Volume {
     this.identity = other.identity;
     this.timeline = other.timeline;
     this.isAutoRestored = other.isAutoRestored;
+    this.pairing = other.pairing;
+  }
+
+  /** Checks what a server checks before it joins or restores. @throws NodeFault */
+  checkPairing(): void {
+    checkPairing({ dataDir: DATA_DIR, home: WAL_HOME, ...this.pairing });
+  }
+
+  #advancePairing(): void {
+    if (this.condition.isFull) return;
+    const { own, owner } = this.pairing;
+    const { id, count } = (owner && own) ?? { id: `${this.#seed} ${own?.id}`, count: 0 };
+    const next = { id, count: count + 1, dataDir: DATA_DIR };
+    this.pairing = { own: next, owner: next, log: 'present' };
   }
 
   /** Opens the directory. @throws NodeFault DirectoryForeign */
@@ -119,6 +144,8 @@ export class Volume {
       const where = { path: DATA_DIR, remedy: 'use the flags of its first start' };
       throw new NodeFault(FaultKind.DirectoryForeign, 'the directory is foreign', where);
     }
+    this.checkPairing();
+    this.#advancePairing();
     const opened = this.directory.open();
     let own = opened.incarnation();
     const checkWritable = (): void => {
@@ -152,6 +179,10 @@ export class Volume {
         directory.saveIncarnation(replacement);
         return opened.setLogAside(replacement, wallMs);
       },
+      close: () => {
+        this.#advancePairing();
+        return opened.close();
+      },
       confirm: () => {
         opened.confirm();
         this.identity = identity;
@@ -177,6 +208,7 @@ function blankProvenance(): Provenance {
     memoryLoss: undefined,
     replacedSinceMs: Number.POSITIVE_INFINITY,
     isWalDamaged: false,
+    mix: undefined,
     restoredMs: 0,
     beforeForce: undefined,
   };
