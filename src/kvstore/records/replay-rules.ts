@@ -1,9 +1,10 @@
 /**
  * What depends on the cluster version when an entry is applied.
  *
- * A leader proposes nothing below WIRE_VERSION_MIN, so all of this holds for every new entry. But a
- * log or a backup may hold entries of any release. Each must replay as it was first applied, or the
- * member diverges from those that applied it then. Never change a number here.
+ * A leader proposes nothing below WIRE_VERSION_MIN, so the rules up to that version hold for every
+ * new entry. But a log or a backup may hold entries of any release. Each must replay as it was
+ * first applied, or the member diverges from those that applied it then. Never change a number
+ * here.
  */
 
 /** The cluster version from which each rule applies. */
@@ -25,6 +26,8 @@ export const RULE_VERSIONS = {
    * Compacted. An earlier release returns the data there, and every member must apply it alike.
    */
   'skipped-revisions': 13,
+  /** A restored store that is ahead of the clock skips by an amount that depends on the clock. */
+  'clock-fallback': 14,
 };
 
 /**
@@ -41,8 +44,6 @@ export const DATA_VERSIONS = {
   quotas: 7,
   copy: 11,
   fence: 13,
-  /** The record of a restore that has yet to skip ahead. */
-  pendingSkip: 13,
 } as const;
 
 /** Returns whether a rule applies to the entries of a cluster version. */

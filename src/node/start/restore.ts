@@ -110,8 +110,8 @@ export function restoredClusterId(
   bumpRevision = 0,
 ): bigint {
   const hash = createHash('sha1').update(`${bornId} ${token} `).update(sha256);
-  // Release 0.10 adds an amount without skipping, so its members must get another id.
-  if (bumpRevision !== 0) hash.update(` ${bumpRevision > 0 ? 'minimum' : 'bump'} ${bumpRevision}`);
+  // Release 0.10 skips by other rules, so its members must get another id.
+  if (bumpRevision !== 0) hash.update(` minimum ${bumpRevision}`);
   return hash.digest().readBigUInt64BE(0);
 }
 

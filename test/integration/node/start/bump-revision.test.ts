@@ -15,11 +15,13 @@ import { type NodeOptions, startNode } from '../../../../src/node/node.ts';
 import { GrowingCluster } from '../../../support/node/growing-cluster.ts';
 import { until } from '../../../support/wait.ts';
 
-/** An amount that is beyond the clock, so that the skip after it is a fixed one. */
+/** An amount that is beyond the clock, so that the skip after it is one to two billion. */
 const BUMP = 400_000_000_000_000;
-const SKIPPED = 1_000_000_000;
 const BUMPING = { forcesNewCluster: true, bumpRevision: BUMP };
 const SKIPPING = { forcesNewCluster: true, bumpRevision: BUMP_BY_CLOCK };
+
+/** Returns the whole billions that a force with BUMPING has skipped after its amount. */
+const billionsSkipped = (from: number, to: number): number => Math.floor((to - from - BUMP) / 1e9);
 
 /** Stops a cluster of two. Node 0 keeps its log, none of which its store has applied. */
 async function lose(t: Test, deletedCount = 0) {
@@ -53,11 +55,9 @@ async function restart(cluster: GrowingCluster, options: Partial<NodeOptions>) {
 
 t.test('the bump follows the whole log, happens once, and reaches new members', async (t) => {
   const { cluster, revision } = await lose(t, DELETE_AT_ONCE_KEYS_MAX + 1);
-  const bumped = revision + BUMP + SKIPPED;
-  t.strictSame(await restart(cluster, BUMPING), {
-    revision: bumped,
-    warnings: ['new cluster forced, revision bumped'],
-  });
+  const { revision: bumped, warnings } = await restart(cluster, BUMPING);
+  t.equal(billionsSkipped(revision, bumped), 1);
+  t.strictSame(warnings, ['new cluster forced, revision bumped']);
   t.strictSame(await restart(cluster, BUMPING), {
     revision: bumped,
     warnings: ['new cluster not forced again'],
@@ -159,7 +159,7 @@ t.test('a crash before the flush repeats the bump; one after it needs no flags',
   // The failed start flushed on its way out, which a crash does not.
   await emptyStore(cluster);
   await startCrashing((store) => ({ flush: () => store.flush().then(crash) }));
-  t.equal((await restart(cluster, {})).revision, revision + BUMP + SKIPPED);
+  t.equal(billionsSkipped(revision, (await restart(cluster, {})).revision), 1);
   const { wal } = cluster.nodes.get(0)!.member.options;
   t.ok(wal.baseIndex > 0, 'the log cannot be replayed across the bump');
 });

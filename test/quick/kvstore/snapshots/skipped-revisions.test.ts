@@ -1,7 +1,13 @@
 /** A store that has skipped ahead after a restore or a force: its reads, watches and v2 index. */
 
 import t from 'tap';
-import { BUMP_BY_CLOCK, type Store, V2ErrorCode } from '../../../../include/kvstore.ts';
+import {
+  BUMP_BY_CLOCK,
+  DowngradeAction,
+  type Store,
+  V2ErrorCode,
+  WATCH_AHEAD_REVISIONS_MAX,
+} from '../../../../include/kvstore.ts';
 import { ErrorCode } from '../../../../include/rpc.ts';
 import { RULE_VERSIONS } from '../../../../src/kvstore/records/replay-rules.ts';
 import { fillFromSnapshot, restoreStore } from '../../../../src/kvstore/snapshots/restore.ts';
@@ -24,6 +30,7 @@ import { catchUp, sweep } from '../../../support/kvstore/watch/watched-store.ts'
 const TIME_MS = Date.UTC(2020, 0, 2);
 /** One day, in units of 10 µs. */
 const END = 8_640_000_000;
+const HOUR_MS = 3_600_000;
 const VERSION = RULE_VERSIONS['skipped-revisions'];
 
 /** Returns a store that has written `a` at revisions 2 and 3, and two v2 events. */
@@ -75,7 +82,11 @@ function isCompacted(store: Store, revision: number): boolean {
 t.test('a restored store skips once, to the time of its first stamp', async (t) => {
   const store = await restore(await createSource());
   t.strictSame([store.revision(), store.isSkipPending()], [3, true]);
-  t.equal(store.clusterVersion(), VERSION, 'an older release cannot open it');
+  t.equal(
+    store.clusterVersion(),
+    RULE_VERSIONS['clock-fallback'],
+    'an older release cannot open it',
+  );
   const late = await installSnapshotOf(store, await openStore(createMemoryLocation()));
   const kept = await restore(store, 0);
   for (const each of [store, late, kept]) {
@@ -87,9 +98,39 @@ t.test('a restored store skips once, to the time of its first stamp', async (t) 
 });
 
 t.test('a clock that is behind, or far ahead, still skips a billion revisions', async (t) => {
-  for (const timeMs of [1, Date.UTC(2500, 0)]) {
-    t.equal((await createSkipped(timeMs)).revision(), 1_000_000_003);
-  }
+  t.equal((await createSkipped(1)).revision(), 1_320_000_100);
+  t.equal((await createSkipped(Date.UTC(2500, 0))).revision(), 1_880_000_000);
+});
+
+t.test('two restores of a store that is ahead of the clock share no revision', async (t) => {
+  const ahead = await createSkipped();
+  const restoreAt = async (timeMs: number): Promise<Store> => {
+    const store = await restore(ahead);
+    entry(store, () => store.stamp(timeMs));
+    applyPut(store, 'a', 'new');
+    return store;
+  };
+  const first = await restoreAt(TIME_MS - 2 * HOUR_MS);
+  const second = await restoreAt(TIME_MS - HOUR_MS);
+  t.equal(first.revision(), END + 1_280_000_001);
+  t.equal(second.revision(), END + 1_640_000_001);
+  t.strictSame(watched(second, first.revision() + 1), [`1: Compacted ${END + 1_640_000_000}`]);
+  const before = await restoreAt(TIME_MS - 3 * HOUR_MS);
+  t.ok(before.revision() > first.revision() + WATCH_AHEAD_REVISIONS_MAX, 'or a watch is far ahead');
+});
+
+t.test('a force ahead of the clock follows it too, at any cluster version', async (t) => {
+  const store = await createSource();
+  entry(store, () => store.skipRevisions(TIME_MS));
+  entry(store, () => store.skipRevisions(TIME_MS - HOUR_MS));
+  t.equal(store.revision(), END + 1_640_000_000);
+});
+
+t.test('a skip that release 0.10 has deferred replays with its fixed amount', async (t) => {
+  const store = await restore(await createSource());
+  entry(store, () => store.downgrade({ action: DowngradeAction.Enable, version: VERSION }));
+  entry(store, () => store.stamp(1));
+  t.equal(store.revision(), 1_000_000_003);
 });
 
 t.test('only the skipped revisions cannot be read', async (t) => {
