@@ -1,11 +1,14 @@
-/** Keeps the passwords in URLs, such as a proxy's, out of logs and reports. */
+/** Keeps the passwords in URLs, such as a proxy's, out of messages, logs and reports. */
 
-/** At the start of a text, as in a flag's value: the scheme and the escaping may be missing. */
-const LEADING = /(?<=^|^[\w+.:-]*\/\/)(?:[^\s/":]*:[^\s/][^/]*|[^\s/"]*)@/;
+/**
+ * Returns a URL or an address with `***` in place of everything between its scheme, if any, and its
+ * last `@`. A user may have typed it without escaping, so no character ends the password earlier.
+ */
+export function hideUserInfo(value: string): string {
+  return value.replace(/^((?:[a-z][a-z\d+.-]*:)?\/\/)?.*@/is, '$1***@');
+}
 
-const EMBEDDED = /(?<=:\/\/)[^\s/"]*@/g;
-
-/** Returns a text without the user and the password of any URL in it, or of a leading address. */
+/** Returns free text without the user and the password of any well-formed URL in it. */
 export function withoutUrlCredentials(text: string): string {
-  return text.replace(LEADING, '').replaceAll(EMBEDDED, '');
+  return text.replaceAll(/(?<=:\/\/)[^\s/"]*@/g, '');
 }

@@ -4,7 +4,7 @@
  */
 
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
-import { hideUserInfo } from '../../base/user-info.ts';
+import { hideUserInfo } from '../../base/url-credentials.ts';
 import { remoteName } from '../../rpc/connections/remote-name.ts';
 import { unixAddress } from '../../rpc/connections/unix-path.ts';
 

@@ -4,7 +4,7 @@
  */
 
 import { parseSignedGoDuration } from '../../base/go-duration.ts';
-import { withoutUrlCredentials } from '../../base/url-credentials.ts';
+import { hideUserInfo } from '../../base/url-credentials.ts';
 import { startupError } from '../line/errors.ts';
 import { parseBoolean } from '../line/flag-values.ts';
 import { environmentName } from '../line/settings.ts';
@@ -166,7 +166,7 @@ function checkUnsupportedFlags(given: GivenFlags): string[] {
     // The proxy for discovery matters only to a member that uses discovery.
     const isIdle = name === 'discovery-proxy' && !given.get('discovery');
     // A proxy's URL may hold a password, which must stay out of the log.
-    const flag = `--${name}=${withoutUrlCredentials(value)}`;
+    const flag = `--${name}=${hideUserInfo(value)}`;
     if (fate === 'refused' && !isIdle) throw startupError(`${flag} is refused: ${text}`);
     warnings.push(`${flag} is ignored: ${text}`);
   }

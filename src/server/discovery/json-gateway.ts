@@ -6,7 +6,7 @@
 import { ServerError, type TlsFiles } from '../../../include/server.ts';
 import { type HttpRequest, type HttpResponse, sendHttpRequest } from '../../base/http-client.ts';
 import { UnavailableError } from '../../base/retry.ts';
-import { hideUserInfo } from '../../base/user-info.ts';
+import { hideUserInfo } from '../../base/url-credentials.ts';
 
 /** The messages of an overloaded server and of a limit on a rate. */
 const OVERLOADED = /too many requests|per second on each member/;

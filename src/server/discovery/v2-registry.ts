@@ -3,7 +3,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { ServerError, type TlsFiles } from '../../../include/server.ts';
 import { type HttpResponse, sendHttpRequest } from '../../base/http-client.ts';
-import { hideUserInfo } from '../../base/user-info.ts';
+import { hideUserInfo } from '../../base/url-credentials.ts';
 import { POLL_MS, type Registry } from './registry.ts';
 
 /** Long-poll timeout, after which the member list is read again, in milliseconds. */

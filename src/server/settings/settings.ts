@@ -2,6 +2,7 @@
 
 import { KvorumError } from '../../../include/rpc.ts';
 import { ServerError } from '../../../include/server.ts';
+import { hideUserInfo } from '../../base/url-credentials.ts';
 import type { SettingType } from './setting-types.ts';
 import { type SETTINGS, type SettingName, settingOf } from './table.ts';
 
@@ -65,5 +66,6 @@ export function parseSetting(name: SettingName, { text, origin }: GivenSetting):
     if (!(cause instanceof KvorumError)) throw cause;
     throw new KvorumError(cause.code, `${origin}: ${cause.message}`);
   }
-  throw new ServerError(`${origin} ${JSON.stringify(text)}: expected ${type.expected}`);
+  const shown = JSON.stringify(hideUserInfo(text));
+  throw new ServerError(`${origin} ${shown}: expected ${type.expected}`);
 }
