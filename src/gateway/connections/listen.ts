@@ -2,6 +2,7 @@
 
 import type { Server } from 'node:net';
 import { formatEndpoint } from '../../client/routing/endpoint.ts';
+import { bindRemedy } from '../../rpc/connections/network-error.ts';
 import { listenOptions } from '../../rpc/connections/unix-path.ts';
 
 /** An address on which a gateway listens. */
@@ -28,7 +29,7 @@ export function listen(server: Server, listenAddress: ListenAddress): Promise<nu
   return new Promise((resolve, reject) => {
     const onError = (cause: Error): void => {
       const where = formatEndpoint(host, port);
-      const reason = `cannot listen for clients on ${where}: ${cause.message}`;
+      const reason = `cannot listen for clients on ${where}: ${cause.message}${bindRemedy(cause)}`;
       reject(new Error(reason, { cause }));
     };
     server.once('error', onError);

@@ -45,6 +45,12 @@ export function describeNetworkError(cause: unknown, otherwise: string): string 
   return messageOf(cause);
 }
 
+/** Returns what to append to the error of a port that cannot be opened, or an empty string. */
+export function bindRemedy(cause: unknown): string {
+  if (systemCode(cause) !== 'EADDRNOTAVAIL') return '';
+  return '; if the address is behind NAT, give `kvorum serve` the local one with --bind';
+}
+
 /** Logs the failed accepts of a listening server. Without a listener, one would end the thread. */
 export function logAcceptErrors(server: Server, log: Log): void {
   server.on('error', (cause) => {

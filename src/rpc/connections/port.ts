@@ -13,7 +13,7 @@ import { type AcceptedConnection, TlsAcceptor } from '../../tls/acceptor.ts';
 import type { PortTls } from '../../tls/member-tls.ts';
 import { checkDescriptor } from './descriptors.ts';
 import { KEEP_ALIVE_MS } from './dial.ts';
-import { describeNetworkError, logAcceptErrors } from './network-error.ts';
+import { bindRemedy, describeNetworkError, logAcceptErrors } from './network-error.ts';
 import { remoteName, remoteOf } from './remote-name.ts';
 import { listenOptions } from './unix-path.ts';
 
@@ -109,6 +109,6 @@ export class Port {
 
 function listenError(address: string, port: number, cause: Error): KvorumError {
   const detail = describeNetworkError(cause, 'unknown');
-  const text = `cannot listen on ${remoteName(address, port)}: ${detail}`;
+  const text = `cannot listen on ${remoteName(address, port)}: ${detail}${bindRemedy(cause)}`;
   return new KvorumError(ErrorCode.BadEndpoint, text, { cause });
 }

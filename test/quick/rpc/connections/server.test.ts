@@ -346,7 +346,12 @@ t.test('closing the server sends Stopped to every connection', async (t) => {
 
 const wrongPlaces = [
   ['a busy port', '127.0.0.1', undefined, 'in use'],
-  ['an address of another machine', '192.0.2.1', 0, 'no such address on this machine'],
+  [
+    'an address of another machine',
+    '192.0.2.1',
+    0,
+    /no such address on this machine.*NAT.*--bind$/,
+  ],
   // The resolver rejects an empty label without asking a DNS server.
   ['a host that does not exist', 'no-such-host..invalid', 0, 'name'],
 ] as const;

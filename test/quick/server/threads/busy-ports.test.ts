@@ -27,10 +27,13 @@ t.test('an address that cannot be opened is reported with the cause', async (t) 
   const [port = 0] = await freePorts(1);
   const server = createServer();
   await listenOnLoopback(t, server, port);
-  const busy = /^cannot listen for clients on .*: listen EADDRINUSE/;
+  const busy = /^cannot listen for clients on .*: listen EADDRINUSE[^;]*$/;
   await t.rejects(checkPortsFree([{ host: '127.0.0.1', port }]), { message: busy });
   await t.rejects(checkPortsFree([{ host: '0.0.0.0', port, isDualStack: true }]), {
     message: busy,
+  });
+  await t.rejects(checkPortsFree([{ host: '192.0.2.1', port }]), {
+    message: /^cannot listen for clients on .*EADDRNOTAVAIL.*NAT.*--bind$/,
   });
   const directory = t.testdir({ file: '' });
   for (const name of ['file', 'missing/s']) {
