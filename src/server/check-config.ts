@@ -22,7 +22,12 @@ import { checkCreatable, unusableFault } from '../node/start/directory-files.ts'
 import { checkIdentity, readIdentity } from '../node/start/identity-file.ts';
 import { checkWalDirectoryUsable } from '../node/start/wal-directory.ts';
 import { openTcp } from '../rpc/connections/dial.ts';
-import { openClientSideDialer, openPortTls, PeerDialer } from '../tls/member-tls.ts';
+import {
+  openClientSideDialer,
+  openPortTls,
+  PeerDialer,
+  withSharedPort,
+} from '../tls/member-tls.ts';
 import { readRootLogin } from './bootstrap/enable-auth.ts';
 import { listedIdentity } from './bootstrap/listed-identity.ts';
 import { findNodeDir } from './etcd-import/data-dir.ts';
@@ -55,7 +60,7 @@ export async function checkConfig(config: ServerConfig): Promise<CheckedConfig> 
   }
   checkDataDir(config);
   await checkLogFiles(config);
-  checkTls(config);
+  checkTls(withTlsRules(config));
   return { jwt, rootLogin, warnings };
 }
 
@@ -147,6 +152,13 @@ function checkAppendable(
   } catch (cause) {
     throw errorOf(path, cause);
   }
+}
+
+/** Adds the TLS rules that follow from a member's ports. @throws KvorumError BadCredentials */
+export function withTlsRules(config: ServerConfig): ServerConfig {
+  // A peer URL serves no clients.
+  if (config.tls === undefined || peerListeners(config) !== undefined) return config;
+  return { ...config, tls: withSharedPort(config.tls) };
 }
 
 /** Loads the credentials of every port and dialer, except certificates that the start creates. */

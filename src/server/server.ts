@@ -17,7 +17,7 @@ import { End, openEnd } from '../rpc/connections/memory-pair.ts';
 import { createStateVersionMemory } from '../rpc/connections/state-version.ts';
 import { keepEnablingAuth } from './bootstrap/enable-auth.ts';
 import { announceMember, findIdentity } from './bootstrap/identity.ts';
-import { checkConfig } from './check-config.ts';
+import { checkConfig, withTlsRules } from './check-config.ts';
 import {
   claimDataDir,
   createDataDir,
@@ -75,7 +75,8 @@ type Run = {
 export async function startServer(given: ServerConfig, host: ServerHost): Promise<Server> {
   const { jwt, rootLogin, warnings } = await checkConfig(given);
   if (!given.gateway.isOptional) await checkPortsFree(gatewayListeners(given));
-  const prepared = await withCertificates(await prepareDataDir(given, host), given.dataDir);
+  const located = await prepareDataDir(withTlsRules(given), host);
+  const prepared = await withCertificates(located, given.dataDir);
   const identity = await findOrRestoreIdentity(prepared, host);
   const config = await withPeerPort(prepared);
   // A log file may be inside the data directory.

@@ -60,7 +60,10 @@ export class Credentials {
     this.#files = files;
     this.#onClosed = onClosed;
     const { certFile, keyFile, trustedCaFile, crlFile, separation } = files;
-    const named = [certFile, keyFile, trustedCaFile, crlFile, separation?.clientCaFile];
+    const authorities = separation
+      ? [separation.clientCaFile, separation.peerCaFile]
+      : [trustedCaFile];
+    const named = [certFile, keyFile, ...authorities, crlFile];
     this.#poller = new FilePoller(named.flatMap((file) => file?.path ?? []));
     this.#clock = clock;
     this.#log = log;

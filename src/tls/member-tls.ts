@@ -12,7 +12,7 @@ import {
 import type { Clock } from '../base/clock.ts';
 import { type OpenPlain, TlsDialer } from './dialer.ts';
 import { allowedNamesOf } from './names.ts';
-import { requiredSeparation, type Separation } from './separate-authorities.ts';
+import { requiredSeparation, type Separated } from './separate-authorities.ts';
 import {
   CLIENT_FLAGS,
   type FileSettings,
@@ -54,12 +54,10 @@ export function openPortTls(
   const { client, isPlainAllowed = false } = settings ?? {};
   const peer = isSecure === false ? undefined : settings?.peer;
   if (client === undefined && peer === undefined) return undefined;
-  // A peer URL serves no clients.
-  const separation = isSecure === undefined ? separationOf({ client, peer }) : undefined;
   const peerFlags = { ...PEER_FLAGS, ...peer?.origins };
   return {
     client: client && openServerSide(client, { ...CLIENT_FLAGS, ...client.origins }, clock, log),
-    peer: peer && openServerSide(peerRules(peer), peerFlags, clock, log, separation),
+    peer: peer && openServerSide(peerRules(peer), peerFlags, clock, log),
     isPlainAllowed,
     isTlsOnly: isSecure === true && !isPlainAllowed,
     hasPeerClientCertificate: peer?.clientCertFile !== undefined,
@@ -67,10 +65,24 @@ export function openPortTls(
   };
 }
 
-function separationOf({ client, peer }: TlsNodeSettings): Separation | undefined {
-  if (client === undefined || peer === undefined || !verifiesPeers({ peer })) return undefined;
-  const setting = client.origins?.trustedCaFile ?? CLIENT_FLAGS.trustedCaFile;
-  return requiredSeparation(client, peer, fileOf(client.trustedCaFile, setting));
+/**
+ * Returns the settings of a member whose native port serves both clients and peers. If their CAs
+ * must be separate, both sides carry that rule, so that every port and dialer in every thread
+ * applies it when it loads or reloads a CA file.
+ *
+ * @throws KvorumError BadCredentials
+ */
+export function withSharedPort(settings: TlsNodeSettings): TlsNodeSettings {
+  const { client, peer } = settings;
+  if (client === undefined || peer === undefined || !verifiesPeers(settings)) return settings;
+  const caFileOf = (side: TlsServerSettings, flags: FileSettings) =>
+    fileOf(side.trustedCaFile, side.origins?.trustedCaFile ?? flags.trustedCaFile);
+  const files = {
+    clientCaFile: caFileOf(client, CLIENT_FLAGS),
+    peerCaFile: caFileOf(peer, PEER_FLAGS),
+  };
+  const rule: Separated = { separation: requiredSeparation(client, peer, files) };
+  return { ...settings, client: { ...client, ...rule }, peer: { ...peer, ...rule } };
 }
 
 /** Returns whether a member uses TLS for the peers whose URL it does not know. */

@@ -50,7 +50,7 @@ export type CredentialFiles = TlsProtocol & {
   readonly trustedCaFile: PemFile | undefined;
   readonly crlFile: PemFile | undefined;
   readonly trust: Trust;
-  /** Set for peers whose CAs must be separate from the clients'. */
+  /** Set if the CAs of clients and of peers must be separate. `trustedCaFile` is one of them. */
   readonly separation?: Separation | undefined;
 };
 

@@ -22,9 +22,13 @@ import { type PemFile, readAuthorities, rejectFile, subjectOf } from './pem-file
 /** The requirement that the peers' CAs are separate from the clients'. */
 export type Separation = {
   readonly clientCaFile: PemFile;
+  readonly peerCaFile: PemFile;
   /** The setting that requires it. */
   readonly requiredBy: string;
 };
+
+/** What `withSharedPort` in member-tls.ts adds to the settings of clients and of peers. */
+export type Separated = { readonly separation?: Separation | undefined };
 
 /**
  * Returns the separation that a shared port needs, if any.
@@ -35,7 +39,7 @@ export type Separation = {
 export function requiredSeparation(
   client: TlsServerSettings,
   peer: TlsPeerSettings,
-  clientCaFile: PemFile | undefined,
+  { clientCaFile, peerCaFile }: Record<'clientCaFile' | 'peerCaFile', PemFile | undefined>,
 ): Separation | undefined {
   const { clientCertificates = ClientCertificates.Ignored } = client;
   if (clientCertificates === ClientCertificates.Ignored) return undefined;
@@ -43,7 +47,7 @@ export function requiredSeparation(
   if (commonNames.length + hostnames.length > 0) return undefined;
   const requiredBy = findExposingSetting(client, peer);
   if (requiredBy === undefined) return undefined;
-  if (clientCaFile && peer.trustedCaFile) return { clientCaFile, requiredBy };
+  if (clientCaFile && peerCaFile) return { clientCaFile, peerCaFile, requiredBy };
   const reason = `the system's CAs may sign for both clients and peers; ${explain(requiredBy)}`;
   throw new KvorumError(ErrorCode.BadCredentials, reason);
 }
@@ -57,13 +61,20 @@ function findExposingSetting(client: TlsServerSettings, peer: TlsPeerSettings): 
   return hostnames.length > 0 ? '--client-cert-allowed-hostname' : undefined;
 }
 
-/** Checks the CAs that were read from the peers' file. @throws KvorumError BadCredentials */
+/**
+ * Checks the CAs that were read from one of the two files against the other file.
+ *
+ * @throws KvorumError BadCredentials
+ */
 export function checkSeparation(
-  { clientCaFile, requiredBy }: Separation,
-  peerCaFile: PemFile,
-  ofPeers: readonly X509Certificate[],
+  { clientCaFile, peerCaFile, requiredBy }: Separation,
+  loadedFile: PemFile,
+  loaded: readonly X509Certificate[],
 ): void {
-  const ofClients = readAuthorities(clientCaFile);
+  // A second read could return other CAs than those that will be trusted.
+  const authoritiesOf = (file: PemFile): readonly X509Certificate[] =>
+    file.path === loadedFile.path ? loaded : readAuthorities(file);
+  const [ofClients, ofPeers] = [authoritiesOf(clientCaFile), authoritiesOf(peerCaFile)];
   const shared = ofPeers.find(({ publicKey }) =>
     ofClients.some((other) => publicKey.equals(other.publicKey)),
   );

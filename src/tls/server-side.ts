@@ -16,7 +16,7 @@ import { type AllowedNames, allowedNamesOf, checkAllowedNames } from './names.ts
 import type { PemFile } from './pem-files.ts';
 import { isRevoked } from './revocation.ts';
 import { type CredentialFiles, Trust } from './secure-context.ts';
-import type { Separation } from './separate-authorities.ts';
+import type { Separated } from './separate-authorities.ts';
 
 /** The names of the file settings in error messages, such as etcd's flags. */
 export type FileSettings = {
@@ -56,13 +56,12 @@ export function openServerSide(
   flags: FileSettings,
   clock: Clock,
   log: Log,
-  separation?: Separation,
 ): ServerSide {
   const { clientCertificates = ClientCertificates.Ignored, crlFile } = settings;
   const isVerified = clientCertificates !== ClientCertificates.Ignored;
   const files = credentialFiles(settings, flags, isVerified ? Trust.Authorities : Trust.SkipVerify);
   return {
-    credentials: openCredentials({ ...files, separation }, clock, log),
+    credentials: openCredentials(files, clock, log),
     clientCertificates,
     allowed: allowedNamesOf(settings),
     hasRevocations: crlFile !== undefined,
@@ -71,7 +70,7 @@ export function openServerSide(
 
 /** Extracts the credential settings, and pairs each file with its name for error messages. */
 export function credentialFiles(
-  settings: TlsClientSettings,
+  settings: TlsClientSettings & Separated,
   names: FileSettings,
   trust: Trust,
 ): CredentialFiles {
@@ -81,6 +80,7 @@ export function credentialFiles(
     maxVersion,
     cipherSuites,
     trust,
+    separation: settings.separation,
     certFile: fileOf(certFile, names.certFile),
     keyFile: fileOf(keyFile, names.keyFile),
     trustedCaFile: fileOf(trustedCaFile, names.trustedCaFile),

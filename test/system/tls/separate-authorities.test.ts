@@ -7,11 +7,16 @@ import { NO_LOG } from '../../../include/log.ts';
 import type { TlsNodeSettings } from '../../../include/tls.ts';
 import { createSystemClock } from '../../../src/base/clock.ts';
 import { readServerSettings } from '../../../src/commands/server/flags.ts';
+import { createNode } from '../../../src/kvorum.ts';
+import { openTcp } from '../../../src/rpc/connections/dial.ts';
 import { checkConfig } from '../../../src/server/check-config.ts';
 import { embeddedConfig } from '../../../src/server/embedded.ts';
 import { readServerTls } from '../../../src/server/settings/tls.ts';
-import { openPortTls } from '../../../src/tls/member-tls.ts';
+import { openPortTls, PeerDialer, withSharedPort } from '../../../src/tls/member-tls.ts';
+import { CLIENT_FLAGS, openServerSide } from '../../../src/tls/server-side.ts';
+import { freePorts } from '../../support/free-ports.ts';
 import { type Authority, createAuthority } from '../../support/tls/authority.ts';
+import { KeptLog } from '../../support/tls/port.ts';
 
 type Given = Readonly<Record<string, string>>;
 
@@ -104,24 +109,66 @@ t.test('peers without a CA file of their own need allowed names', async (t) => {
   await t.rejects(check({ ...tls, peer: { certFile, keyFile } }), /the system's CAs may sign/);
 });
 
-t.test('a reload that joins the CAs is rejected, and peers keep their CAs', async (t) => {
-  for (const changed of ['clients', 'peers'] as const) {
+for (const changed of ['clients', 'peers'] as const) {
+  /** Returns settings with separate CAs, and a function that puts both CAs into one side's file. */
+  const prepare = () => {
     const files = { clients: bundle(one.caFile), peers: bundle(two.caFile) };
-    const ticks: (() => void)[] = [];
-    const every = (_ms: number, tick: () => void) => {
-      ticks.push(tick);
-      return { cancel: () => {} };
-    };
-    const reasons: string[] = [];
-    const log = { ...NO_LOG, error: (_event, fields) => reasons.push(fields.reason) };
-    const settings = tlsOf(files.clients, files.peers, EXPOSING[0]!);
-    const { peer } = openPortTls(settings, { clock: { ...createSystemClock(), every }, log })!;
+    const joinFiles = () =>
+      writeFileSync(files[changed], readFileSync(bundle(one.caFile, two.caFile)));
+    return { tls: tlsOf(files.clients, files.peers, EXPOSING[0]!), joinFiles };
+  };
 
-    writeFileSync(files[changed], readFileSync(bundle(one.caFile, two.caFile)));
-    // A file is read once two polls have found it the same.
-    for (const tick of [...ticks, ...ticks]) tick();
-    t.match(reasons, [SHARED], changed);
-    const trusted = peer!.credentials.current.anchors!.authorities.map(({ subject }) => subject);
-    t.strictSame(trusted, ['CN=two']);
-  }
-});
+  t.test(`every port and dialer rejects a reload of the ${changed}' joined CAs`, async (t) => {
+    const { tls: given, joinFiles } = prepare();
+    const tls = withSharedPort(given);
+    // Each has a clock of its own, as in a thread of its own, so that none shares its credentials.
+    const users = Object.entries({
+      'native port': (environment) => openPortTls(tls, environment),
+      'client port': ({ clock, log }) => openServerSide(tls.client!, CLIENT_FLAGS, clock, log),
+      dialer: (environment) => new PeerDialer(tls, openTcp, environment),
+    }).map(([name, open]) => {
+      const ticks: (() => void)[] = [];
+      const every = (_ms: number, tick: () => void) => {
+        ticks.push(tick);
+        return { cancel: () => {} };
+      };
+      const log = new KeptLog();
+      return { name, ticks, log, opened: open({ clock: { ...createSystemClock(), every }, log }) };
+    });
+
+    joinFiles();
+    for (const { name, ticks, log } of users) {
+      // A file is read once two polls have found it the same.
+      for (const tick of [...ticks, ...ticks]) tick();
+      const reloads = log.lines.filter(({ event }) => event.includes('credentials'));
+      t.equal(reloads.length, ticks.length, name);
+      for (const line of reloads)
+        t.match(line, { event: /refused/, fields: { reason: SHARED } }, name);
+    }
+    const [{ opened: native }, { opened: gateway }] = users;
+    const trusted = [native.client, native.peer, gateway].map(({ credentials }) =>
+      credentials.current.anchors.authorities.map(({ subject }) => subject),
+    );
+    t.strictSame(trusted, [['CN=one'], ['CN=two'], ['CN=one']]);
+  });
+
+  t.test(`a running member rejects the ${changed}' joined CAs on both sides`, async (t) => {
+    const { tls, joinFiles } = prepare();
+    const reloads: string[] = [];
+    const { promise: reloaded, resolve } = Promise.withResolvers<void>();
+    const keep = (event: string): void => {
+      if (event.includes('credentials') && reloads.push(event) === 2) resolve();
+    };
+    const [port] = await freePorts(1);
+    const node = await createNode({
+      cluster: `0 127.0.0.1 ${port}`,
+      dataDir: join(directory, changed),
+      tls,
+      log: { ...NO_LOG, info: keep, error: keep },
+    });
+    t.teardown(() => node.stop());
+    joinFiles();
+    await reloaded;
+    t.match(reloads, [/refused/, /refused/]);
+  });
+}
