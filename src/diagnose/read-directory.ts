@@ -6,6 +6,7 @@ import { type Ancestor, type Conflict, NO_INCARNATION } from '../../include/node
 import { isDirectoryLocked } from '../node/disk/directory-lock.ts';
 import type { OwnIncarnation } from '../node/standing/own-incarnation.ts';
 import { hasFiles } from '../node/start/directory-files.ts';
+import { leavesEmpty } from '../node/start/empty-directory.ts';
 import {
   hasIncarnationsFormat,
   type Identity,
@@ -53,17 +54,8 @@ type SmallFiles = {
 
 const ASIDE_PREFIX = 'set-aside-';
 
-/** What a directory may hold although no member has stored anything in it. */
-const UNUSED_NAMES = [
-  'lost+found',
-  'lock',
-  'events',
-  'incarnation',
-  'replica',
-  'wal',
-  PAIRING_NAME,
-  'member',
-];
+/** What a start may leave in a directory before the member has stored anything. */
+const UNUSED_NAMES = ['lock', 'events', 'incarnation', 'replica', 'wal', PAIRING_NAME, 'member'];
 
 /** A start gives a returned copy a new incarnation, which no membership has recorded. */
 const REPLACEMENT: OwnIncarnation = {
@@ -134,7 +126,7 @@ async function readOwn(home: Home): Promise<Source> {
     throw new Error("it holds etcd's data, which kvorum has not imported yet");
   }
   const isUnused = (name: string): boolean =>
-    UNUSED_NAMES.includes(name) || name.startsWith(ASIDE_PREFIX);
+    leavesEmpty(name) || UNUSED_NAMES.includes(name) || name.startsWith(ASIDE_PREFIX);
   if (readdirSync(dataDir).every(isUnused)) return blank;
   throw new Error('it is neither a data directory nor a backup target');
 }

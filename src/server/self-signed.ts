@@ -4,11 +4,13 @@
  * because scripts pass those files to etcdctl.
  */
 
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import type { SelfSignedConfig, ServerConfig } from '../../include/server.ts';
 import type { TlsNodeSettings } from '../../include/tls.ts';
+import { makeDirectory } from '../node/start/directory-files.ts';
+import { CERTIFICATES_NAME } from '../node/start/empty-directory.ts';
 import { daysLeft, describeCertificate } from '../tls/certificates/describe.ts';
 import { issueCertificate } from '../tls/certificates/issue.ts';
 import { listenPeerUrl } from './urls.ts';
@@ -43,9 +45,9 @@ async function makePair(
   root: string,
 ) {
   // Clients may trust the certificate that a release before 0.3 has made.
-  const old = join(config.dataDir, 'fixtures', side);
+  const old = join(config.dataDir, CERTIFICATES_NAME, side);
   if (isUnexpired(`${old}.crt`)) return { certFile: `${old}.crt`, keyFile: `${old}.key` };
-  const directory = join(root, 'fixtures', side);
+  const directory = join(root, CERTIFICATES_NAME, side);
   const files = { certFile: join(directory, 'cert.pem'), keyFile: join(directory, 'key.pem') };
   if (isUnexpired(files.certFile)) return files;
   const urls = [
@@ -63,7 +65,8 @@ async function makePair(
     },
     { nowMs: Date.now(), days: validYears * YEAR_DAYS },
   );
-  mkdirSync(directory, { recursive: true, mode: 0o700 });
+  // This may create the data directory, whose name must be on disk before the WAL is.
+  makeDirectory(resolve(directory));
   writeFileSync(files.keyFile, key, { mode: 0o600, flush: true });
   writeFileSync(files.certFile, certificate, { flush: true });
   return files;

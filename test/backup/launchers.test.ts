@@ -54,6 +54,22 @@ t.test('`kvorum etcd` backs up, and restores at first start or from a command', 
   );
 });
 
+t.test('a member with self-signed certificates restores at its first start', async (t) => {
+  const target = targetIn(home, 'auto-tls-backups');
+  const conf = join(home, 'auto-tls.conf');
+  fs.writeFileSync(conf, `0 127.0.0.1 ${clientPort}\n`);
+  const flags = `--backup-target=${target} --backup-auto-restore --auto-tls --peer-auto-tls`;
+  const member = `serve --id=0 --conf=${conf} ${flags}`;
+  const run = (line: string) => operator.succeed(`${line} --insecure-skip-tls-verify`);
+  await serve(t, `${member} --data-dir=auto-tls-lost`, async () => {
+    await run('put a 1');
+    await run('backup wait');
+  });
+  await serve(t, `${member} --data-dir=auto-tls-new`, async () => {
+    t.equal(await run('get a'), 'a\n1\n');
+  });
+});
+
 t.test('a forced cluster continues the timeline that it was forced from', async (t) => {
   const target = targetIn(home, 'forced-backups');
   const conf = join(home, 'forced.conf');

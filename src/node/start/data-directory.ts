@@ -39,6 +39,7 @@ import {
   type WriteGuard,
   writeFileAtomically,
 } from './directory-files.ts';
+import { leavesEmpty } from './empty-directory.ts';
 import { checkIdentity, type Identity, openIdentityFile } from './identity-file.ts';
 import { asideName, moveAside, openIncarnationFile } from './incarnation-file.ts';
 import { openRunningFile } from './running-file.ts';
@@ -292,7 +293,7 @@ function openRunFiles(
  */
 function restrictToOwner(path: string): boolean {
   const isOwnerOnly = (): boolean => (fs.statSync(path).mode & 0o077) === 0;
-  if (isOwnerOnly() || hasFiles(path)) return isOwnerOnly();
+  if (isOwnerOnly() || !fs.readdirSync(path).every(leavesEmpty)) return isOwnerOnly();
   try {
     fs.chmodSync(path, DIRECTORY_MODE);
   } catch {

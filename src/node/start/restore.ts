@@ -33,6 +33,7 @@ import { generateIncarnation, generateReplacement } from '../standing/own-incarn
 import { openWal } from '../wal/wal.ts';
 import { type DataDirectory, openDataDirectory } from './data-directory.ts';
 import { DIRECTORY_MODE } from './directory-files.ts';
+import { DRAFT_NAME, leavesEmpty } from './empty-directory.ts';
 import { IDENTITY_NAME, rewriteIdentity } from './identity-file.ts';
 import { checkWalDirectoryUsable } from './wal-directory.ts';
 
@@ -44,11 +45,6 @@ export const AUTOMATIC_ORIGIN = 'restored automatically\n';
 
 /** The name of the file that records which backup timeline a directory was restored from. */
 export const TIMELINE_NAME = 'timeline';
-
-const DRAFT_NAME = '.restoring';
-
-/** What an empty directory may hold: the draft of a failed restore, and what ext4 creates. */
-const IGNORED_NAMES = [DRAFT_NAME, 'lost+found'];
 
 /** The source, destination and member identity of a restore. */
 export type RestoreOptions = {
@@ -259,7 +255,7 @@ async function beginLog(
 
 function checkEmpty(path: string, mayRemain: RestoreOptions['mayRemain']): void {
   const isIgnored = (name: string): boolean =>
-    IGNORED_NAMES.includes(name) || mayRemain?.(join(path, name)) === true;
+    leavesEmpty(name) || mayRemain?.(join(path, name)) === true;
   if (fs.statSync(path).isDirectory() && fs.readdirSync(path).every(isIgnored)) return;
   throw new NodeFault(FaultKind.DirectoryUnusable, 'the restore target is not an empty directory', {
     path,

@@ -172,6 +172,13 @@ t.test('unreadable sources are reported beside the others', async (t) => {
   t.notMatch(out, 'secret');
 });
 
+t.test('a directory with only certificates or a failed restore is empty', async (t) => {
+  const home = t.testdir({ data: { fixtures: {}, 'lost+found': {}, '.restoring': {} } });
+  const { sources, unreadable } = await diagnose(t, home, 'data');
+  t.strictSame(unreadable, []);
+  t.match(sources, [{ kind: 'directory', location: join(home, 'data') }]);
+});
+
 t.test('a directory in use is read without disturbing its member', async (t) => {
   const { client, endpoint, run } = await startOneNode(t);
   const { revision } = await client.put('k', 'v');

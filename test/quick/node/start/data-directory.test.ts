@@ -48,9 +48,10 @@ t.test('a directory is created with its parents, accessible only to its owner', 
 t.test('an empty directory is restricted to its owner; a used one is unchanged', async (t) => {
   for (const [name, files, mode] of [
     ['empty', [], 0o700],
-    ['used', ['notes'], 0o755],
+    ['prepared', ['fixtures', 'lost+found'], 0o700],
+    ['used', ['fixtures', 'notes'], 0o755],
   ] as const) {
-    const path = join(t.testdir({ empty: {}, used: {} }), name);
+    const path = join(t.testdir({ [name]: {} }), name);
     for (const file of files) fs.writeFileSync(join(path, file), '');
     fs.chmodSync(path, 0o755);
     const directory = await open(path);
