@@ -170,6 +170,14 @@ t.test('systemd restarts a failing node without a start limit', async (t) => {
   t.match(unit, /^StartLimitIntervalSec=0$/m, 'the default gives up after 5 starts in 10 s');
 });
 
+t.test('the unit waits for the WAL directory of kvorum.env, and may write to it', async (t) => {
+  const variables = await readFile(join(root, 'packaging/kvorum.env'), 'utf8');
+  const [, path] = /^#KVORUM_WAL_DIR=(.+)$/m.exec(variables)!;
+  const unit = await readFile(join(root, 'packaging/kvorum@.service'), 'utf8');
+  t.match(unit, `\nRequiresMountsFor=${path}\n`);
+  t.match(unit, `\nReadWritePaths=-${path}\n`);
+});
+
 t.test('the manual page names every command', async (t) => {
   const page = await readFile(join(root, 'packaging/kvorum.1'), 'utf8');
   const commands = run(process.execPath, 'src/main.ts', '__complete', '').trimEnd().split('\n');
