@@ -77,7 +77,11 @@ export async function buildGenerator(bench: Bench): Promise<RunGo | undefined> {
     const loads = given.map((load) => ({ prefix: 'go/', keyCount, valueBytes, ...load }));
     const job = JSON.stringify({ endpoints, connectionCount, windowMs, loads });
     const limits = { timeout: windowMs + 60_000, maxBuffer: 2 ** 28 };
-    return JSON.parse((await run(program, [job], limits)).stdout);
+    const running = run(program, [job], limits);
+    // With the option `signal`, execFile would ignore `killSignal`.
+    const kill = (): boolean => running.child.kill('SIGKILL');
+    process.once('exit', kill);
+    return JSON.parse((await running.finally(() => process.off('exit', kill))).stdout);
   };
 }
 
