@@ -35,32 +35,39 @@ export function dataDirOf({ record, home }: Machine): ShellWord {
 export function setAsideLine(machine: Machine, verb: 'mv' | 'cp -a', name: string): string {
   const names = [...MEMBER_FILES, ...(machine.home?.launcher === 'serve' ? [] : ETCD_NAMES)];
   const each = `for f in ${names.join(' ')}; do [ ! -e $f ] || ${verb} $f ${name} || exit; done`;
-  const steps = [`mkdir -m 700 ${name}`, each, ...walDirSteps(machine, verb, name)];
+  const { home } = machine;
+  const walSteps = verb === 'mv' ? freeWalDirSteps(home, name) : [copyWalStep(home, '.', name)];
+  const steps = [`mkdir -m 700 ${name}`, each, ...walSteps];
   return `(cd ${shellLine([dataDirOf(machine)])} && ${steps.join(' && ')})`;
 }
 
-/**
- * A copy gets the WAL itself in place of a link to it. A move that takes the pairing along frees
- * the WAL directory for the member's next start. Both do nothing without `--wal-dir`.
- */
-function walDirSteps({ home }: Machine, verb: 'mv' | 'cp -a', name: string): string[] {
-  const nested = home?.launcher === 'serve' ? [] : ['member/kvorum', 'kvorum'];
-  if (verb === 'cp -a') {
-    const links = ['wal', ...nested.map((each) => `${each}/wal`)].join(' ');
-    const copy = `{ mv ${name}/$w ${name}/$w.tmp && cp -a $w/. ${name}/$w; }`;
-    return [`for w in ${links}; do [ ! -L ${name}/$w ] || ${copy} || exit; done`];
-  }
+/** Returns where a member's files can be, besides the data directory itself. */
+function nestedDirsOf(home: Home | undefined): string[] {
+  return home?.launcher === 'serve' ? [] : ['member/kvorum', 'kvorum'];
+}
+
+/** Gives a copy the WAL itself in place of a link, so that the two never write to one WAL. */
+function copyWalStep(home: Home | undefined, from: string, to: string): string {
+  const links = ['wal', ...nestedDirsOf(home).map((each) => `${each}/wal`)].join(' ');
+  const copy = `{ unlink ${to}/$w && cp -a ${from}/$w/. ${to}/$w; }`;
+  return `for w in ${links}; do [ ! -L ${from}/$w ] || ${copy} || exit; done`;
+}
+
+/** A move that takes the pairing along frees the WAL directory, unless that is another's by now. */
+function freeWalDirSteps(home: Home | undefined, name: string): string[] {
+  const nested = nestedDirsOf(home);
   if (nested.length === 0) return [];
-  const owner = `${name}/$d/wal/../${OWNER_NAME}`;
-  const free = `[ ! -e ${name}/$d/${PAIRING_NAME} ] || [ ! -e ${owner} ] || mv ${owner} ${name}`;
+  const [own, owner] = [`${name}/$d/${PAIRING_NAME}`, `${name}/$d/wal/../${OWNER_NAME}`];
+  const isOwner = `grep -qsx "$(grep ^pair ${own})" ${owner}`;
+  const free = `[ ! -e ${own} ] || ! ${isOwner} || mv ${owner} ${name}`;
   return [`for d in ${nested.join(' ')}; do ${free} || exit; done`];
 }
 
 /** Copies a set-aside copy back into the emptied directory that holds it. */
 export function copyBackLine({ location, home }: Source): string {
   const isWhole = join(location, '..') === home!.dataDir;
-  const target = shellLine([isWhole ? home!.dataDir : home!.nodeDir]);
-  return `cp -a ${shellLine([location])}/* ${target}`;
+  const [from, to] = [shellLine([location]), shellLine([isWhole ? home!.dataDir : home!.nodeDir])];
+  return `cp -a ${from}/* ${to} && (${copyWalStep(home, from, to)})`;
 }
 
 /** Removes a marker from a member's directory: CONFLICT_NAME or FORCE_USED_NAME. */

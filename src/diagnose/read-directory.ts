@@ -17,7 +17,7 @@ import { readIncarnationFile } from '../node/start/incarnation-file.ts';
 import { isAutoRestored, TIMELINE_NAME } from '../node/start/restore.ts';
 import { openRunningFile } from '../node/start/running-file.ts';
 import { readAncestorsFile, readConflictFile } from '../node/start/standing-files.ts';
-import { checkWalDirectory, linkedWalDir } from '../node/start/wal-directory.ts';
+import { checkWalLink, checkWalReadable, linkedWalDir } from '../node/start/wal-directory.ts';
 import { PAIRING_NAME } from '../node/start/wal-pairing.ts';
 import { inspectOwner } from '../node/wal/inspect.ts';
 import {
@@ -119,7 +119,7 @@ async function readOwn(home: Home): Promise<Source> {
     throw new Error('a move of its WAL was interrupted: start the member to complete it');
   }
   // A WAL on a disk that is not mounted must not count as lost.
-  checkWalDirectory(nodeDir);
+  checkWalReadable(nodeDir);
   if (home.launcher === 'etcd' && nodeDir !== nodeDirOf(dataDir)) checkAnchor(dataDir, nodeDir);
   if (isNodeDir(nodeDir) || hasFiles(join(nodeDir, 'wal'))) return readNodeDir(nodeDir, blank);
   if (existsSync(databaseOf(dataDir))) {
@@ -133,7 +133,11 @@ async function readOwn(home: Home): Promise<Source> {
 
 function readCopy(path: string, home: Home): Promise<Findings> {
   const blank: Source = { ...BLANK_SOURCE, kind: 'set-aside', location: path, home };
-  return guarded(path, () => readNodeDir(homeAt(path).nodeDir, blank));
+  return guarded(path, () => {
+    const { nodeDir } = homeAt(path);
+    checkWalLink(nodeDir);
+    return readNodeDir(nodeDir, blank);
+  });
 }
 
 async function readNodeDir(nodeDir: string, blank: Source): Promise<Source> {

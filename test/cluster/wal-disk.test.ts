@@ -3,7 +3,9 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { setAsideLine } from '../../src/diagnose/command-lines.ts';
+import { copyBackLine, setAsideLine } from '../../src/diagnose/command-lines.ts';
+import { readDirectory } from '../../src/diagnose/read-directory.ts';
+import { openDataDirectory } from '../../src/node/start/data-directory.ts';
 import { Child } from '../support/child.ts';
 import { Operator } from '../support/cluster/operator.ts';
 import { createCluster, runCommand } from '../support/cluster/processes.ts';
@@ -118,4 +120,55 @@ t.test('`kvorum etcd` starts empty after the advice has set its data aside', asy
   const { output } = await runCommand(['diagnose', '-w', 'json', dataDir]);
   const copies = JSON.parse(output).sources.filter(({ kind }) => kind === 'set-aside');
   t.match(copies, [{ revision: 2 }, { revision: 2 }], 'both copies have the write');
+});
+
+for (const launcher of ['serve', 'etcd'] as const) {
+  t.test(`the kept and set-aside data of \`kvorum ${launcher}\` has its own WAL`, async (t) => {
+    const directory = temporaryDirectory(t);
+    const at = (...names: string[]): string => join(directory, ...names);
+    const inner = launcher === 'etcd' ? 'member/kvorum' : '';
+    const create = async (): Promise<void> => {
+      const [path, walDir] = [at('data', inner), at('fast')];
+      const opened = await openDataDirectory({ path, walDir, clusterId: 1n, nodeId: 0 });
+      fs.writeFileSync(join(opened.walPath, 'marker'), '');
+      opened.confirm();
+      await opened.close();
+    };
+    const run = async (line: string) =>
+      t.match(await new Child(['sh', '-c', line]).outcome(), { code: 0 });
+    await create();
+    fs.renameSync(at('data'), at('old'));
+    fs.rmSync(at('fast/kvorum-wal/owner'));
+    await create();
+    t.strictSame((await readDirectory(at('old'))).unreadable, [], 'the kept directory is read');
+
+    const home = { dataDir: at('old'), nodeDir: at('old', inner), launcher };
+    await run(setAsideLine({ record: { id: 0 }, home }, 'mv', 'set-aside-1'));
+    t.ok(fs.existsSync(at('fast/kvorum-wal/owner')), 'its successor stays the owner');
+    await run(copyBackLine({ location: at('old/set-aside-1'), home }));
+    t.ok(fs.lstatSync(at('old', inner, 'wal')).isDirectory());
+    t.strictSame(fs.readdirSync(at('old', inner, 'wal')), ['marker']);
+
+    const target = fs.realpathSync(at('old/set-aside-1', inner, 'wal'));
+    fs.renameSync(at('fast'), at('faster'));
+    const { unreadable } = await readDirectory(at('old'));
+    t.match(unreadable, [{ location: at('old/set-aside-1'), reason: `${target}: the WAL of` }]);
+  });
+}
+
+t.test('`--regular-files-only` gets no new link, and corrects one that exists', async (t) => {
+  const directory = temporaryDirectory(t);
+  const at = (name: string): string => join(directory, name);
+  const first = await startAsEtcd(t, directory, [`--wal-dir=${at('fast')}`]);
+  await first.node.stop('SIGKILL');
+  fs.renameSync(at('fast'), at('faster'));
+  const flags = [`--wal-dir=${at('faster')}`, '--regular-files-only'];
+  const { endpoint } = await startAsEtcd(t, directory, flags);
+  t.match(fs.realpathSync(at('data/member/kvorum/wal')), '/faster/kvorum-wal/log-');
+
+  await runCommand(['snapshot', 'save', at('saved.db'), `--endpoints=${endpoint}`]);
+  const places = [`--data-dir=${at('restored')}`, `--wal-dir=${at('new')}`];
+  const restore = ['snapshot', 'restore', at('saved.db'), '--name=default', ...places];
+  t.match(await runCommand(restore), { code: 0 });
+  t.ok(fs.lstatSync(at('restored/member/kvorum/wal')).isDirectory());
 });

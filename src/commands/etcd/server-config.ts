@@ -3,6 +3,8 @@
 import { CORRUPT_CHECK_MS } from '../../../include/node.ts';
 import type { Bootstrap, ServerConfig, ServerTuning, ServerUrl } from '../../../include/server.ts';
 import { parseGoDuration } from '../../base/go-duration.ts';
+import { linkedWalDir } from '../../node/start/wal-directory.ts';
+import { findOldNodeDir, nodeDirOf } from '../../server/etcd-import/layout.ts';
 import { readPlacement } from '../../server/settings/addresses.ts';
 import { type ServerSettings, settingsFrom } from '../../server/settings/settings.ts';
 import { checkElectionTimeout, readTuning } from '../../server/settings/tuning.ts';
@@ -52,11 +54,14 @@ export function readEtcdConfig({ given, warnings }: EtcdOptions, terminal: Termi
   );
   const walDir = option('wal-dir') || undefined;
   const hasOnlyRegularFiles = parseBoolean(option('regular-files-only'));
+  const dataDir = dataDirOf(given);
+  // A link that exists must still follow the flag, as after a change of disks.
+  const ignoresWalDir = walDir !== undefined && hasOnlyRegularFiles && !hasWalLink(dataDir);
   return {
     ...tuning,
     name: initial.name,
-    dataDir: dataDirOf(given),
-    walDir: hasOnlyRegularFiles ? undefined : walDir,
+    dataDir,
+    walDir: ignoresWalDir ? undefined : walDir,
     listenPeerUrls: listenPeers,
     advertisePeerUrls: initial.peers,
     listenClientUrls: ui === undefined ? listenClients : [...listenClients, { ...ui, ...uiScheme }],
@@ -77,9 +82,13 @@ export function readEtcdConfig({ given, warnings }: EtcdOptions, terminal: Termi
       ...featureGateWarnings(given),
       ...rotationWarnings(given),
       ...tls.warnings,
-      ...(walDir !== undefined && hasOnlyRegularFiles ? [NO_LINK_WARNING] : []),
+      ...(ignoresWalDir ? [NO_LINK_WARNING] : []),
     ],
   };
+}
+
+function hasWalLink(dataDir: string): boolean {
+  return linkedWalDir(findOldNodeDir(dataDir) ?? nodeDirOf(dataDir)) !== undefined;
 }
 
 /** Returns the settings that have the same meaning as in `kvorum serve`. A newer name wins. */

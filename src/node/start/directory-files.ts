@@ -31,8 +31,13 @@ export function makeDirectory(path: string): void {
 /** Checks that this user can write to a directory, or create it. @throws file system errors */
 export function checkCreatable(path: string): void {
   let existing = path;
-  while (!fs.statSync(existing, { throwIfNoEntry: false })) existing = dirname(existing);
+  while (!isExisting(existing)) existing = dirname(existing);
   fs.accessSync(existing, fs.constants.R_OK | fs.constants.W_OK | fs.constants.X_OK);
+}
+
+/** Unlike `existsSync`, does not take an unreachable path for missing. @throws system errors */
+export function isExisting(path: string): boolean {
+  return fs.statSync(path, { throwIfNoEntry: false }) !== undefined;
 }
 
 /** Returns whether a directory exists and is not empty. */

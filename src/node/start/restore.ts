@@ -9,7 +9,7 @@
 
 import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
-import { dirname, join, relative, resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import type { SnapshotChanges, StoreLocation } from '../../../include/kvstore.ts';
 import {
   type Configuration,
@@ -160,15 +160,14 @@ export async function restoreDirectory(options: RestoreOptions): Promise<Restore
   const draft = exists ? join(path, DRAFT_NAME) : `${path}${DRAFT_NAME}`;
   try {
     fs.rmSync(draft, { recursive: true, force: true });
-    const nodeDraft = options.createLayout?.(draft) ?? draft;
-    const restored = await fillDirectory(nodeDraft, options);
+    const restored = await fillDirectory(options.createLayout?.(draft) ?? draft, options);
     if (exists) moveContent(draft, path);
     else fs.renameSync(draft, path);
     syncDirectoryNow(exists ? path : dirname(path));
-    if (walDir !== undefined) {
+    // In etcd's layout, only the first start knows whether `--regular-files-only` forbids a link.
+    if (walDir !== undefined && options.createLayout === undefined) {
       // Opening moves the WAL. After a crash before that, the member's first start does.
-      const nodeDir = join(path, relative(draft, nodeDraft));
-      await (await openDataDirectory({ path: nodeDir, walDir, clusterId, nodeId })).close();
+      await (await openDataDirectory({ path, walDir, clusterId, nodeId })).close();
     }
     return restored;
   } catch (cause) {

@@ -22,10 +22,11 @@ import { reportStartProgress } from '../../base/start-progress.ts';
 import { syncDirectoryNow } from '../../base/sync-directory.ts';
 import { type DirectoryLock, lockDirectory } from '../disk/directory-lock.ts';
 import { segmentSequence } from '../wal/segment-header.ts';
-import { checkCreatable, hasFiles, makeDirectory } from './directory-files.ts';
+import { checkCreatable, hasFiles, isExisting, makeDirectory } from './directory-files.ts';
 import { isMovingWal, readIdentity, saveMovingWal } from './identity-file.ts';
 import {
   checkPairing,
+  giveUpRemedy,
   OWNER_NAME,
   PAIRING_NAME,
   type PairingFacts,
@@ -45,8 +46,11 @@ export type WalDirectory = {
 const HOME_NAME = 'kvorum-wal';
 const DRAFT_NAME = 'draft';
 
-/** Where the original of a WAL is while a link takes its place. */
-const MOVED_NAME = 'wal.moved';
+/**
+ * Where the original of a WAL is while a link takes its place. Every opening deletes it, so it has
+ * a name that no operator would choose.
+ */
+const MOVED_NAME = 'wal.moved-7c1e94b0';
 
 /** A link of any other form is an operator's, and counts as a plain directory. */
 const TARGET_PATTERN = new RegExp(`/${HOME_NAME}/log-[0-9a-f]{16}$`);
@@ -64,13 +68,15 @@ export function linkedWalDir(dataDir: string): string | undefined {
  * @returns undefined if the WAL is in the data directory, and stays there
  * @throws NodeFault
  */
-export function checkWalDirectory(dataDir: string, walDir?: string): PairingFacts | undefined {
+function checkWalDirectory(dataDir: string, walDir?: string): PairingFacts | undefined {
+  // The flag can correct only kvorum's own link.
+  if (linkTargetOf(dataDir) === undefined) checkWalLink(dataDir);
   const home = homeOf(dataDir, walDir);
   if (home === undefined) return undefined;
   return inHome(home, () => {
     // The opening undoes a move whose link leads nowhere yet.
     const target = isMovingWal(dataDir) ? undefined : linkTargetOf(dataDir);
-    const isPresent = target !== undefined && fs.existsSync(join(home, basename(target)));
+    const isPresent = target !== undefined && isExisting(join(home, basename(target)));
     const facts: PairingFacts = {
       dataDir,
       home,
@@ -82,6 +88,30 @@ export function checkWalDirectory(dataDir: string, walDir?: string): PairingFact
     checkNotShared(facts);
     return facts;
   });
+}
+
+/** Refuses a `wal` that is a link to nothing. @throws NodeFault LogMissing; file system errors */
+export function checkWalLink(dataDir: string): void {
+  const path = join(dataDir, 'wal');
+  if (isExisting(path) || !fs.lstatSync(path, { throwIfNoEntry: false })) return;
+  const what = `the WAL of ${dataDir} is missing`;
+  const remedy = `mount its disk, or correct the link with ln -sfn. ${giveUpRemedy(dataDir)}`;
+  const target = resolve(dataDir, fs.readlinkSync(path));
+  throw new NodeFault(FaultKind.LogMissing, what, { path: target, remedy });
+}
+
+/**
+ * Checks that `wal` leads to the WAL that belongs to a directory's store. A directory that was kept
+ * after a restore passes, although its successor owns the WAL directory: that has another WAL.
+ *
+ * @throws NodeFault; file system errors
+ */
+export function checkWalReadable(dataDir: string): void {
+  checkWalLink(dataDir);
+  const home = homeOf(dataDir, undefined);
+  if (home === undefined) return;
+  const own = readPairing(join(dataDir, PAIRING_NAME));
+  if (readPairing(join(home, OWNER_NAME))?.id === own?.id) checkWalDirectory(dataDir);
 }
 
 /** Also checks that this user could write to `--wal-dir`. Changes nothing. @throws NodeFault */
@@ -273,7 +303,7 @@ function inHome<T>(home: string, step: () => T): T {
 function unusableHomeFault(home: string, cause: unknown): NodeFault {
   const remedy = isDiskFullError(cause)
     ? 'free space on its disk, and start the member again'
-    : 'set --wal-dir to a directory that this user can create and write to';
+    : 'give it to this user with chown -R, or set --wal-dir to a directory that it can write to';
   const what = `the WAL directory cannot be used: ${messageOf(cause)}`;
   return new NodeFault(FaultKind.DirectoryUnusable, what, { path: home, remedy, cause });
 }

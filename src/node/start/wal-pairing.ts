@@ -11,10 +11,10 @@
  * or, after a crash, one higher. Any other count means that one of them was rolled back alone.
  */
 
-import { existsSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { FaultKind, NodeFault } from '../../../include/node.ts';
-import { writeFileAtomically } from './directory-files.ts';
+import { isExisting, writeFileAtomically } from './directory-files.ts';
 
 /** The content of either copy. */
 export type Pairing = { readonly id: string; readonly count: number; readonly dataDir: string };
@@ -46,9 +46,7 @@ const PATTERN = /^format 1\npair ([0-9a-f]{16})\ncount (\d{1,15})\npath (".*")\n
  * @throws NodeFault LogForeign, LogMissing, LogRolledBack
  */
 export function checkPairing({ dataDir, home, own, owner, log }: PairingFacts): void {
-  const giveUp =
-    `If the WAL is lost for good, remove the link ${join(dataDir, 'wal')}: the member then ` +
-    'rejoins its cluster, or says how to recover without one';
+  const giveUp = giveUpRemedy(dataDir);
   if (owner !== undefined && owner.id !== own?.id) {
     const what = `this WAL directory belongs to another data directory, last at ${owner.dataDir}`;
     const remedy =
@@ -69,9 +67,17 @@ export function checkPairing({ dataDir, home, own, owner, log }: PairingFacts): 
   throw new NodeFault(FaultKind.LogRolledBack, what, { path: older, remedy });
 }
 
+/** Returns the last resort for a data directory whose WAL cannot be brought back. */
+export function giveUpRemedy(dataDir: string): string {
+  return (
+    `If the WAL is lost for good, remove the link ${join(dataDir, 'wal')}: the member then ` +
+    'rejoins its cluster, or says how to recover without one'
+  );
+}
+
 /** Reads a copy, if it exists. @throws NodeFault DirectoryCorrupt; file system errors */
 export function readPairing(file: string): Pairing | undefined {
-  if (!existsSync(file)) return undefined;
+  if (!isExisting(file)) return undefined;
   try {
     const [, id, count, path] = PATTERN.exec(readFileSync(file, 'utf8')) ?? [];
     return { id: id!, count: Number(count), dataDir: JSON.parse(path ?? '') as string };

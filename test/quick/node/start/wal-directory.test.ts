@@ -114,6 +114,19 @@ const REFUSED: [string, (site: Site) => unknown, FaultKind, RegExp, string?, str
     'data',
     'file',
   ],
+  [
+    // Unlike a lack of permissions, a loop also stops root.
+    'the WAL directory cannot be searched',
+    ({ fast }) => remove(fast) ?? fs.symlinkSync(fast, fast),
+    FaultKind.DirectoryUnusable,
+    /WAL directory cannot be used: ELOOP.* chown -R/,
+  ],
+  [
+    "an operator's own link leads nowhere",
+    ({ at, data }) => remove(join(data, 'wal')) ?? fs.symlinkSync(at('own'), join(data, 'wal')),
+    FaultKind.LogMissing,
+    /own: the WAL of \S+data is missing; mount its disk/,
+  ],
   ['the flag is inside wal/', () => {}, FaultKind.Configuration, /inside/, 'data', 'data/wal/x'],
 ];
 
@@ -140,6 +153,13 @@ t.test('a WAL stays where it is without the flag, and is found after a move', as
   fs.renameSync(data, at('moved'));
   await reopen(at('moved'), at('faster'));
   t.strictSame(contentOf(at('moved/wal')), SEGMENTS);
+});
+
+t.test("a start keeps an operator's `wal.moved`", async (t) => {
+  const { data } = await createSite(t);
+  fs.mkdirSync(join(data, 'wal.moved'));
+  await reopen(data);
+  t.ok(fs.existsSync(join(data, 'wal.moved')));
 });
 
 t.test('a copy of both directories leaves the originals alone', async (t) => {

@@ -25,7 +25,7 @@ const COMMAND_MS_MAX = 10_000;
 /** The shell commands other than `kvorum`. */
 const SHELL = {
   setAside: /^\(cd \S+ && mkdir -m 700 (\S+) && for .* \|\| (mv|cp -a) \$f /,
-  copyBack: new RegExp(`^cp -a ${DATA_DIR}/(\\S+)/\\* ${DATA_DIR}$`),
+  copyBack: new RegExp(`^cp -a ${DATA_DIR}/(\\S+)/\\* ${DATA_DIR} && `),
   clearConflict: /^rm -f \S+\/conflict$/,
   clearForce: /^rm -f \S+\/force-used$/,
   writeConf: /^printf /,
