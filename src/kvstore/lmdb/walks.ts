@@ -4,6 +4,7 @@
  * lmdb-js builds a native cursor for each walk that names its transaction, and the garbage
  * collector must finalize it. Other walks reuse one cursor per tree, but read the library's shared
  * transaction, which moves on to each new commit, and may do so before the base is refreshed.
+ * A timer of the library replaces it too, so the saving holds for back-to-back requests.
  *
  * Invariant: a walk leaves its transaction unnamed only if that is the shared one.
  */

@@ -8,8 +8,8 @@
  *
  * A store can be ahead of the clock, after a fast clock or an explicit amount. It then skips at
  * least FALLBACK_COUNT, to the clock's reading plus a multiple of that. Two restores of one
- * snapshot thus differ too, and a watch from the first finds its revision either skipped or far
- * ahead.
+ * snapshot thus almost always differ too, and a watch from the first finds its revision either
+ * skipped or far ahead. The amount repeats every 10,000 s, so only an explicit one guarantees that.
  *
  * The members of a cluster are restored at different times, and must agree. A restore therefore
  * only marks the store, which skips when it applies the first leader's first entry, a stamp.
