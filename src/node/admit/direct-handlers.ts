@@ -1,5 +1,5 @@
 /**
- * The handlers of the requests that need neither the log nor a ReadIndex round. This table picks
+ * The handlers of the requests that need neither the log nor the read server. This table picks
  * the parts of the member that each one uses.
  */
 
@@ -11,12 +11,13 @@ import {
   type Replies,
   type Reply,
   type ReplyHeader,
+  type Requests,
 } from '../../../include/rpc.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { Clients } from '../clients/clients.ts';
 import type { Member } from '../member/member.ts';
 import type { ReadServer } from '../read/read-server.ts';
-import type { Responder } from '../respond/responder.ts';
+import { type Responder, withFixedPrincipal } from '../respond/responder.ts';
 import type { Standing } from '../standing/standing.ts';
 import type { DialPeer } from './ask-peers.ts';
 import type { Authenticator } from './authenticator.ts';
@@ -43,6 +44,8 @@ export type Client = {
   readonly dial: DialPeer | undefined;
 };
 
+type AuthQueryRequest = Requests[typeof FrameType.AuthQuery];
+
 type Handler<Each> = (client: Client, responder: Responder, id: number, request: Each) => void;
 
 /** Returns a handler that responds at once with the header and what `query` returns. */
@@ -66,6 +69,26 @@ const openStream: Handler<OpenRequest> = (client, responder, id, request) => {
   client.streams.open(responder, id, request);
 };
 
+const queryLocalAuth: Handler<AuthQueryRequest> = answer(({ store }, { body }, { principal }) =>
+  store.auth.runQuery(principal, body),
+);
+
+/** Answers linearizably. A gateway gets the local state, which it also needs without a quorum. */
+const queryAuth: Handler<AuthQueryRequest> = (client, responder, id, request) => {
+  if (client.responder.isGateway) return queryLocalAuth(client, responder, id, request);
+  const { whenCurrent, store } = client.member;
+  const fixed = withFixedPrincipal(responder);
+  const onTurn = (rejection: ErrorCode | 0): void => {
+    const code = rejection || (store.isHalted() ? ErrorCode.CorruptCluster : 0);
+    if (code === 0) queryLocalAuth(client, fixed, id, request);
+    else fixed.reject(id, code, undefined);
+  };
+  // Many queries become current at once, and their responses can be large.
+  whenCurrent((code) =>
+    code === 0 ? client.readServer.awaitTurn(fixed, id, onTurn) : onTurn(code),
+  );
+};
+
 /** The report of a node that runs without a server, as in the simulator. */
 async function reportNothing(): Promise<DebugReport> {
   return { runtime: Buffer.from('{}'), settings: Buffer.from('{}'), profiles: [] };
@@ -86,9 +109,7 @@ const HANDLERS: { readonly [Each in DirectRequest as Each['type']]: Handler<Each
     standingOf(member, member.cluster.standing, principal),
   ),
   [FrameType.SessionList]: answer(({ store }, { body }) => store.listSessions(body.from)),
-  [FrameType.AuthQuery]: answer(({ store }, { body }, { principal }) =>
-    store.auth.runQuery(principal, body),
-  ),
+  [FrameType.AuthQuery]: queryAuth,
   [FrameType.LogTail]: answer(({ options }) => options.log.tail()),
   [FrameType.LogLevel]: answer(({ options: { log } }, { body: { level } }) => {
     log.setLevel(level);

@@ -99,6 +99,13 @@ export class ReadServer {
     if (this.longReadCount > 0) this.#options.schedulePump();
   }
 
+  /** Calls back with 0 once a client can take a response, as for a short read, or with an error. */
+  awaitTurn(flow: FlowControl, id: number, onTurn: (rejection: ErrorCode | 0) => void): void {
+    const onEnd = (result: object | ErrorCode): void =>
+      onTurn(typeof result === 'number' ? result : 0);
+    this.#context.longReads.add(flow, id, () => ({}), onEnd);
+  }
+
   /** Schedules `step` like a long read, one call at a time, until it returns true. */
   addSteps(flow: FlowControl, id: number, step: () => boolean): void {
     this.#context.longReads.addSteps(flow, id, step);

@@ -3,6 +3,7 @@
 import { Duplex } from 'node:stream';
 import t, { type Test } from 'tap';
 import { NO_LOG } from '../../../../include/log.ts';
+import { MessageType } from '../../../../include/node.ts';
 import { ErrorCode, FrameType } from '../../../../include/rpc.ts';
 import { createSystemClock } from '../../../../src/base/clock.ts';
 import { createRandom } from '../../../../src/base/random.ts';
@@ -218,4 +219,19 @@ t.test("a follower's term confirms the leader for a keep-alive and a TTL request
   });
   await client.keepAliveLease(id);
   t.strictSame(inRounds, [FrameType.LeaseKeepAlive], 'another term confirms nothing');
+});
+
+t.test('a query of users and roles at a lagging follower sees every change', async (t) => {
+  const cluster = await start(t);
+  const { member: follower } = cluster.nodes.get(1)!;
+  const reader = relayedTo(t, cluster, 1);
+  await reader.get('a');
+  const receive = follower.receive.bind(follower);
+  // It gets no entries until it has asked how far it must catch up.
+  follower.receive = (message) => {
+    if (message.type === MessageType.ReadIndexReply) follower.receive = receive;
+    if (message.type !== MessageType.Append) receive(message);
+  };
+  await cluster.client([0]).addRole('new');
+  t.strictSame((await reader.roles()).names, ['new']);
 });
