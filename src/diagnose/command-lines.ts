@@ -50,7 +50,8 @@ function nestedDirsOf(home: Home | undefined): string[] {
 function copyWalStep(home: Home | undefined, from: string, to: string): string {
   const links = ['wal', ...nestedDirsOf(home).map((each) => `${each}/wal`)].join(' ');
   const copy = `{ unlink ${to}/$w && cp -a ${from}/$w/. ${to}/$w; }`;
-  return `for w in ${links}; do [ ! -L ${from}/$w ] || ${copy} || exit; done`;
+  // An old layout links `kvorum` to `member/kvorum`, whose WAL has been copied by then.
+  return `for w in ${links}; do [ ! -L ${from}/$w ] || [ ! -L ${to}/$w ] || ${copy} || exit; done`;
 }
 
 /** A move that takes the pairing along frees the WAL directory, unless that is another's by now. */

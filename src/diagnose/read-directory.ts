@@ -136,7 +136,8 @@ function readCopy(path: string, home: Home): Promise<Findings> {
   return guarded(path, () => {
     const { nodeDir } = homeAt(path);
     checkWalLink(nodeDir);
-    return readNodeDir(nodeDir, blank);
+    const walDir = linkedWalDir(nodeDir) ?? linkedWalDir(home.nodeDir);
+    return readNodeDir(nodeDir, { ...blank, home: { ...home, ...(walDir && { walDir }) } });
   });
 }
 

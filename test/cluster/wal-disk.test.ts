@@ -143,7 +143,13 @@ for (const launcher of ['serve', 'etcd'] as const) {
     t.strictSame((await readDirectory(at('old'))).unreadable, [], 'the kept directory is read');
 
     const home = { dataDir: at('old'), nodeDir: at('old', inner), launcher };
+    if (launcher === 'etcd') fs.symlinkSync(inner, at('old/kvorum'));
+    await run(setAsideLine({ record: { id: 0 }, home }, 'cp -a', 'kept'));
+    fs.rmSync(at('old/kept'), { recursive: true });
+    fs.rmSync(at('old/kvorum'), { force: true });
     await run(setAsideLine({ record: { id: 0 }, home }, 'mv', 'set-aside-1'));
+    const { sources } = await readDirectory(at('old'));
+    t.equal(sources.find(({ kind }) => kind === 'set-aside')?.home?.walDir, at('fast'));
     t.ok(fs.existsSync(at('fast/kvorum-wal/owner')), 'its successor stays the owner');
     await run(copyBackLine({ location: at('old/set-aside-1'), home }));
     t.ok(fs.lstatSync(at('old', inner, 'wal')).isDirectory());
