@@ -4,6 +4,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { unzipSync } from 'fflate';
 import t from 'tap';
+import { NO_NODE } from '../../include/node.ts';
 import { RELEASE } from '../../include/release.ts';
 import { WIRE_VERSION_MIN } from '../../include/rpc.ts';
 import { Child } from '../support/child.ts';
@@ -147,6 +148,8 @@ t.test('an interrupt leaves no archive, and members stop during a profile', asyn
 });
 
 t.test('it needs no quorum', async (t) => {
+  // If the survivor leads, it takes up to two election timeouts to notice its loss.
+  await until(async () => (await client.status({ endpoint: endpoints[0]! })).leader === NO_NODE);
   const { code, errorOutput } = await debug('alone.zip', '--duration=0', ...asRoot);
   t.equal(code, 0, errorOutput);
   const files = take('alone.zip');

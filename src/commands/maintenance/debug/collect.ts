@@ -86,5 +86,5 @@ export async function collectMember(
 function logLine({ atMs, level, event, fields }: LoggedEvent): string {
   const time = new Date(atMs).toISOString();
   const details = tryParseJson(withoutUrlCredentials(fields)) as object;
-  return `${JSON.stringify({ level, time, ...details, event })}\n`;
+  return `${JSON.stringify({ level, time, ...details, event: withoutUrlCredentials(event) })}\n`;
 }
