@@ -5,6 +5,8 @@ import type { Table } from '../../../../include/kvstore.ts';
 import { MemberStepKind } from '../../../../include/members.ts';
 import { type ClusterConfig, Role } from '../../../../include/node.ts';
 import type { Placement } from '../../../../include/placement.ts';
+import { PROTOCOL_VERSION } from '../../../../include/rpc.ts';
+import { saveClusterVersion } from '../../../../src/kvstore/records/cluster-version.ts';
 import type { FillStore } from '../../../../src/kvstore/snapshots/restore.ts';
 import { isMember } from '../../../../src/model/configuration.ts';
 import { parseNodesConf } from '../../../../src/node/peers/nodes-conf.ts';
@@ -146,19 +148,28 @@ export async function restoreVolume(
     for (const { table, key, value } of pairs) load.put(table, key, value);
     return load.end();
   };
+  // The previous release keeps a skipping store at its own version, and gives it another id.
+  const isOldSkip = machine.protocolVersion < PROTOCOL_VERSION && bumpRevision !== 0;
+  const token = isOldSkip ? `${backup.timeline} previous release` : backup.timeline;
   const changes = { bumpRevision, marksCompacted: bumpRevision > 0 };
   const options = {
     ...changes,
     dataDir: DATA_DIR,
     nodeId,
     bornId: cluster.clusterId,
-    clusterId: restoredClusterId(cluster.clusterId, hash.digest(), backup.timeline, bumpRevision),
+    clusterId: restoredClusterId(cluster.clusterId, hash.digest(), token, bumpRevision),
     configuration: firstConfiguration(cluster.nodes),
     fill,
   };
   const user = { mounted: () => volume, onSetAside: () => {}, onStamped: () => {} };
   const process = site.world.spawn(machine.host);
   await fillDirectory(DATA_DIR, options, machine.restoreMachine(process, volume, user));
+  if (isOldSkip) {
+    const map = await volume.home.open();
+    saveClusterVersion(map, machine.protocolVersion);
+    await map.flush();
+    await map.close();
+  }
   volume.timeline = backup.timeline;
   volume.provenance.restoredMs = site.world.nowMs;
   return volume;
