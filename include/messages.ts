@@ -78,7 +78,7 @@ import type { Observation } from './observation.ts';
 import type { Ancestor, Conflict } from './standing.ts';
 
 /**
- * The number of each frame type. Raft messages use 0x20 to 0x2c (MessageType in include/raft.ts).
+ * The number of each frame type. Raft messages use 0x20 to 0x2c (include/raft-message.ts).
  * An InternalCommand occurs only in log entries.
  */
 export const FrameType = {

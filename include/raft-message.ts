@@ -6,13 +6,23 @@
  * src/model/raft-message.ts maps between the two layouts.
  */
 
-import type { LogIndex, Message, Ready, Term } from './raft.ts';
+import { type LogIndex, type Message, MessageType, type Ready, type Term } from './raft.ts';
+
+/** The public message types, and one that the standalone core never sends. */
+export const CoreMessageType = {
+  ...MessageType,
+  /** The leader has synced its entries, so a follower that forms a majority with it may commit. */
+  Synced: 0x2c,
+} as const;
+/** One of the values of CoreMessageType. */
+export type CoreMessageType = (typeof CoreMessageType)[keyof typeof CoreMessageType];
 
 /**
  * A message between two cores. All types share one shape, so that the code that handles them stays
  * monomorphic. A field that a type does not use is 0 or false. Message documents the other fields.
  */
-export type CoreMessage = Omit<Message, 'index' | 'hint' | 'reject'> & {
+export type CoreMessage = Omit<Message, 'type' | 'index' | 'hint' | 'reject'> & {
+  readonly type: CoreMessageType;
   /** A reply: the request was denied. */
   readonly reject: boolean;
   /** Heartbeat: the follower need not reply. */
@@ -48,6 +58,9 @@ export type CoreMessage = Omit<Message, 'index' | 'hint' | 'reject'> & {
  * announced, and that a later leader's log never reaches (src/node/raft/follower-commit.ts).
  */
 export type ReadPosition = { readonly index: LogIndex; readonly term: Term };
+
+/** A message in the layout of the wire. */
+export type PackedMessage = Omit<Message, 'type'> & Pick<CoreMessage, 'type'>;
 
 /** A message under construction. */
 export type MutableMessage = { -readonly [Field in keyof CoreMessage]: CoreMessage[Field] };

@@ -110,8 +110,6 @@ export const MessageType = {
    * A complete snapshot has arrived. The member loop delivers this locally; it is never a frame.
    */
   Snapshot: 0x2b,
-  /** The leader has synced its entries, so a follower that forms a majority with it may commit. */
-  Synced: 0x2c,
 } as const;
 /** One of the values of MessageType. */
 export type MessageType = (typeof MessageType)[keyof typeof MessageType];
@@ -141,7 +139,6 @@ export const NO_ENTRIES: readonly Entry[] = Object.freeze([]);
  * - ReadIndexReply: `context` echoes the request; `index` is the read index; `reject` means retry.
  * - TimeoutNow: no other fields.
  * - Snapshot: `index` and `logTerm` identify the snapshot's last entry.
- * - Synced: `index` is the last announced entry. The standalone core never sends this message.
  *
  * A granted PreVoteReply carries the term of the request; every other reply carries the sender's
  * own term. Index, term, commit and hint fit in 48 bits (TERM_MAX), and context in 53. Messages

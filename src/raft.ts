@@ -69,10 +69,11 @@ export function step(raft: core.Raft, message: Message): void {
 export function ready(raft: core.Raft): Ready {
   const output = core.ready(raft);
   if (hasNoMessages(output)) return output;
+  // Only a server lets the core announce its syncs, so every message has a public type.
   return {
     ...output,
-    messages: output.messages.map(packMessage),
-    messagesAfterSync: output.messagesAfterSync.map(packMessage),
+    messages: output.messages.map(packMessage) as Message[],
+    messagesAfterSync: output.messagesAfterSync.map(packMessage) as Message[],
   };
 }
 

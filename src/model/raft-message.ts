@@ -16,17 +16,18 @@
 
 import {
   type CoreMessage,
-  type Message,
+  type CoreMessageType,
   MessageType,
   type MutableMessage,
   NO_ENTRIES,
   type NodeId,
+  type PackedMessage,
   type Term,
 } from '../../include/node.ts';
 
 /** Creates a message with all other fields empty. All messages share this one shape. */
 export function emptyMessage(
-  type: MessageType,
+  type: CoreMessageType,
   from: NodeId,
   to: NodeId,
   term: Term,
@@ -131,7 +132,7 @@ export function setPackedFields(
 }
 
 /** Converts a message to the packed layout. The entries are shared. */
-export function packMessage(message: CoreMessage): Message {
+export function packMessage(message: CoreMessage): PackedMessage {
   const { type, from, to, term, logTerm, commit, context, entries } = message;
   const index = packedIndexOf(message);
   const hint = packedHintOf(message);
@@ -140,7 +141,7 @@ export function packMessage(message: CoreMessage): Message {
 }
 
 /** Converts a message from the packed layout. The entries are shared. */
-export function unpackMessage(packed: Message): CoreMessage {
+export function unpackMessage(packed: PackedMessage): CoreMessage {
   const message = emptyMessage(packed.type, packed.from, packed.to, packed.term);
   message.logTerm = packed.logTerm;
   message.commit = packed.commit;

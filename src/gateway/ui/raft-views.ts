@@ -5,7 +5,7 @@
  * one. A count that has decreased is treated as restarted from zero.
  */
 
-import { MessageType, NO_NODE, type NodeId, Role } from '../../../include/node.ts';
+import { CoreMessageType, MessageType, NO_NODE, type NodeId, Role } from '../../../include/node.ts';
 import type {
   RaftMemberView,
   RaftMessageKind,
@@ -34,7 +34,7 @@ export const ROLE_NAMES: Readonly<Record<Role, string>> = {
 type Category = readonly [kind: RaftMessageKind, isReply: boolean];
 
 /** For each message type, its display category and whether it is a reply. */
-export const MESSAGE_CATEGORIES: Readonly<Record<MessageType, Category>> = {
+export const MESSAGE_CATEGORIES: Readonly<Record<CoreMessageType, Category>> = {
   [MessageType.PreVote]: ['vote', false],
   [MessageType.PreVoteReply]: ['vote', true],
   [MessageType.Vote]: ['vote', false],
@@ -47,11 +47,11 @@ export const MESSAGE_CATEGORIES: Readonly<Record<MessageType, Category>> = {
   [MessageType.ReadIndexReply]: ['read', true],
   [MessageType.TimeoutNow]: ['hand-over', false],
   [MessageType.Snapshot]: ['entries', false],
-  [MessageType.Synced]: ['heartbeat', false],
+  [CoreMessageType.Synced]: ['heartbeat', false],
 };
 
 /** Returns true for a rejection, which only replies can be. A marked heartbeat wants no reply. */
-export function isRejectionReply(type: MessageType, isMarked: boolean): boolean {
+export function isRejectionReply(type: CoreMessageType, isMarked: boolean): boolean {
   return isMarked && MESSAGE_CATEGORIES[type][1];
 }
 

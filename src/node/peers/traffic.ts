@@ -3,7 +3,12 @@
  * comparison and no memory.
  */
 
-import { type CoreMessage, MessageType, type NodeId } from '../../../include/node.ts';
+import {
+  type CoreMessage,
+  CoreMessageType,
+  MessageType,
+  type NodeId,
+} from '../../../include/node.ts';
 import { OBSERVED_MS, type ObservedTraffic } from '../../../include/rpc.ts';
 import type { Clock, Timer } from '../../base/clock.ts';
 import { packedRejectOf } from '../../model/raft-message.ts';
@@ -70,7 +75,7 @@ function count(
   }
   const slot = (packedRejectOf(message) ? REJECTED_SLOT : 0) + direction;
   // An observer shows both alike, and one of the previous release knows only the heartbeat.
-  const type = message.type === MessageType.Synced ? MessageType.Heartbeat : message.type;
+  const type = message.type === CoreMessageType.Synced ? MessageType.Heartbeat : message.type;
   ofPeer[(type - FIRST_TYPE) * SLOTS_PER_TYPE + slot]! += 1;
 }
 

@@ -14,7 +14,7 @@
  */
 
 import type { LogIndex, NodeId } from '../../../include/node.ts';
-import { MessageType, ProgressState, Role } from '../../../include/node.ts';
+import { CoreMessageType, ProgressState, Role } from '../../../include/node.ts';
 import { assert } from '../../base/assert.ts';
 import { latestConfiguration } from './configurations.ts';
 import { commitTo, lastIndexOf, termAt } from './log.ts';
@@ -47,7 +47,7 @@ export function announceSync(raft: Raft, progress: Progress, wanted: LogIndex): 
   if (!mayAnnounce(raft, progress)) return;
   progress.announcedIndex = index;
   raft.announcedIndex = Math.max(raft.announcedIndex, index);
-  const message = createMessage(raft, MessageType.Synced, progress.id);
+  const message = createMessage(raft, CoreMessageType.Synced, progress.id);
   message.logIndex = index;
   send(raft, message);
 }

@@ -12,14 +12,19 @@
  * The core's caller takes both queues with each Ready (ready.ts), and does the sending.
  */
 
-import type { CoreMessage, MessageType, MutableMessage, NodeId } from '../../../include/node.ts';
+import type {
+  CoreMessage,
+  CoreMessageType,
+  MutableMessage,
+  NodeId,
+} from '../../../include/node.ts';
 import { MessageType as Type } from '../../../include/node.ts';
 import { assert } from '../../base/assert.ts';
 import { emptyMessage } from '../../model/raft-message.ts';
 import type { Raft } from './state.ts';
 
 /** Creates a message in the current term, with all other fields empty. */
-export function createMessage(raft: Raft, type: MessageType, to: NodeId): MutableMessage {
+export function createMessage(raft: Raft, type: CoreMessageType, to: NodeId): MutableMessage {
   return emptyMessage(type, raft.id, to, raft.term);
 }
 

@@ -14,7 +14,7 @@
  */
 
 import type { CoreMessage, Entry, LogIndex, SnapshotMeta } from '../../../include/node.ts';
-import { EntryType, MessageType, Role, TERM_MAX } from '../../../include/node.ts';
+import { CoreMessageType, EntryType, MessageType, Role, TERM_MAX } from '../../../include/node.ts';
 import { assert } from '../../base/assert.ts';
 import { decodeConfiguration } from '../../model/configuration.ts';
 import {
@@ -73,7 +73,7 @@ export function stepFollower(
         handleReadIndexReply(raft, message);
       }
       return;
-    case MessageType.Synced:
+    case CoreMessageType.Synced:
       handleSynced(raft, message.logIndex);
       return;
     case MessageType.TimeoutNow:

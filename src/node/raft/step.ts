@@ -9,7 +9,7 @@
  */
 
 import type { CoreMessage, NodeId, SnapshotMeta, Term } from '../../../include/node.ts';
-import { MessageType, NO_NODE, Role } from '../../../include/node.ts';
+import { CoreMessageType, MessageType, NO_NODE, Role } from '../../../include/node.ts';
 import { CONTEXT_TRANSFER, handleVoteReply, handleVoteRequest } from './election.ts';
 import { createMessage, send } from './message.ts';
 import { acceptsSender, isTermPlausible, mayCarryHigherTerm } from './message-filter.ts';
@@ -73,7 +73,7 @@ function dispatch(raft: Raft, message: CoreMessage, snapshot: SnapshotMeta | und
       return;
     case MessageType.TimeoutNow:
     case MessageType.ReadIndexReply:
-    case MessageType.Synced:
+    case CoreMessageType.Synced:
       // From anyone but the leader, TimeoutNow would break the promises behind its read lease.
       if (raft.role !== Role.Follower || raft.leader !== message.from) return;
       stepFollower(raft, message, undefined);

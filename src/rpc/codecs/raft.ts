@@ -8,6 +8,7 @@
 
 import {
   type CoreMessage,
+  CoreMessageType,
   type Entry,
   EntryType,
   MessageType,
@@ -33,7 +34,9 @@ const ENTRY_TYPE_MAX: number = EntryType.Configuration;
 
 /** Returns whether a frame of this type is a Raft message. */
 export function isMessageType(type: number): boolean {
-  return type >= MessageType.PreVote && type <= MessageType.Synced && type !== MessageType.Snapshot;
+  return (
+    type >= MessageType.PreVote && type <= CoreMessageType.Synced && type !== MessageType.Snapshot
+  );
 }
 
 /** Writes a message as one frame. */
@@ -86,7 +89,7 @@ export function decodeMessage(
   body.close();
   if (count > 0 && type !== MessageType.Append)
     throw malformed('entries', 'only an Append message can carry entries');
-  const message = emptyMessage(type as MessageType, from, to, term);
+  const message = emptyMessage(type as CoreMessageType, from, to, term);
   message.logTerm = logTerm;
   message.commit = commit;
   message.context = context;

@@ -8,9 +8,9 @@ import type { Log, LogFields } from '../../../include/log.ts';
 import {
   type ClusterConfig,
   type Configuration,
+  CoreMessageType,
   FaultKind,
   type LogRetention,
-  MessageType,
   NodeFault,
   type NodeId,
   type ReadMode,
@@ -447,7 +447,7 @@ export class SimNode {
     const receive = member.receive.bind(member);
     member.receive = (message) => {
       world.trace.line(host.name, () => formatMessage(message));
-      if (message.type === MessageType.Synced) world.counters.count('sync announced');
+      if (message.type === CoreMessageType.Synced) world.counters.count('sync announced');
       receive(message);
       recordRejections(this.options.rejections, member.raft, message);
     };

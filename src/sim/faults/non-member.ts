@@ -9,10 +9,11 @@
 
 import {
   type CoreMessage,
+  CoreMessageType,
   EntryType,
-  type Message,
   MessageType,
   NO_ENTRIES,
+  type PackedMessage,
   TERM_USABLE_MAX,
 } from '../../../include/node.ts';
 import { ConnectionRole, ERRORS, FrameType, PROTOCOL_VERSION } from '../../../include/rpc.ts';
@@ -74,7 +75,7 @@ export function forgeMessages(raft: Raft, term: number): CoreMessage[] {
     MessageType.HeartbeatReply,
     MessageType.ReadIndexReply,
   ];
-  const fields: readonly (Pick<Message, 'type'> & Partial<Message>)[] = [
+  const fields: readonly (Pick<PackedMessage, 'type'> & Partial<PackedMessage>)[] = [
     ...replies.flatMap((type) => [
       { type, reject: true },
       { type, index, context: raft.reads.sequence },
@@ -84,7 +85,7 @@ export function forgeMessages(raft: Raft, term: number): CoreMessage[] {
     { type: MessageType.Append, index, logTerm, commit: index + 1, entries: [entry] },
     { type: MessageType.Heartbeat, commit: index },
     { type: MessageType.TimeoutNow },
-    { type: MessageType.Synced, index: index + 1 },
+    { type: CoreMessageType.Synced, index: index + 1 },
     { type: MessageType.ReadIndex },
   ];
   const empty = { index: 0, logTerm: 0, commit: 0, context: 0, reject: false, hint: 0 };

@@ -28,11 +28,11 @@
  */
 
 import { crc32 } from 'node:zlib';
-import type { Message, NodeId } from '../../../include/node.ts';
+import type { NodeId, PackedMessage } from '../../../include/node.ts';
 import {
   ChangeResult,
+  CoreMessageType,
   EntryType,
-  MessageType,
   NO_NODE,
   ProposeResult,
   TICK_MS,
@@ -342,9 +342,9 @@ function stepMessage(session: Session, args: CommandArgs): string[] {
   const member = firstMember(session, args);
   const { named } = args;
   const number = (name: string): number => Number(named.get(name) ?? 0);
-  const name = args.positional[1] as keyof typeof MessageType;
-  const message: Message = {
-    type: MessageType[name],
+  const name = args.positional[1] as keyof typeof CoreMessageType;
+  const message: PackedMessage = {
+    type: CoreMessageType[name],
     from: number('from'),
     to: member.id,
     term: number('term'),

@@ -9,14 +9,20 @@ import type {
   RaftEvent,
   Role,
 } from '../../../include/node.ts';
-import { EntryType, MessageType, NO_NODE, ProgressState } from '../../../include/node.ts';
+import {
+  CoreMessageType,
+  EntryType,
+  MessageType,
+  NO_NODE,
+  ProgressState,
+} from '../../../include/node.ts';
 import type { Raft } from '../../node/raft/raft.ts';
 import { lastIndex, raftStatus } from '../../node/raft/raft.ts';
 import { describeConfiguration, effectOf, type Member } from './cluster.ts';
 
 const ROLE_NAMES = ['follower', 'pre-candidate', 'candidate', 'leader'] as const;
 
-const TYPE_NAMES = new Map(Object.entries(MessageType).map(([name, type]) => [type, name]));
+const TYPE_NAMES = new Map(Object.entries(CoreMessageType).map(([name, type]) => [type, name]));
 
 /** Returns the name of a role. */
 export function roleName(role: Role): string {
@@ -24,7 +30,7 @@ export function roleName(role: Role): string {
 }
 
 /** Returns the name of a message type. */
-export function typeName(type: MessageType): string {
+export function typeName(type: CoreMessageType): string {
   return TYPE_NAMES.get(type) ?? '?';
 }
 
@@ -74,7 +80,7 @@ export function formatMessage(message: CoreMessage): string {
     }
     case MessageType.ReadIndexReply:
       return `${head} read=${context}${refused}${reject ? '' : ` index=${message.readIndex}`}`;
-    case MessageType.Synced:
+    case CoreMessageType.Synced:
       return `${head} index=${logIndex}`;
     case MessageType.Snapshot:
       return `${head} snapshot=${logIndex}/${logTerm}`;

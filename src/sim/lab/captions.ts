@@ -1,6 +1,6 @@
 /** Explains a step of a scene: the script's command, what it changed and what was sent. */
 
-import { MessageType } from '../../../include/node.ts';
+import { CoreMessageType, MessageType } from '../../../include/node.ts';
 import type { RaftMemberView } from '../../../include/raft-view.ts';
 import { idsOf } from '../interaction/args.ts';
 import type { Envelope } from '../interaction/cluster.ts';
@@ -54,13 +54,13 @@ const COMMAND_CAPTIONS: Readonly<Record<string, (...words: string[]) => string>>
   'send-snapshot': (id, to) => `${named(id)} starts a snapshot transfer to ${named(to)}.`,
   'snapshot-lost': (id, to) => `${named(id)} learns that its snapshot for ${named(to)} was lost.`,
   step: (id, type) =>
-    `${named(id)} receives ${MESSAGES[MessageType[type as keyof typeof MessageType]]}.`,
+    `${named(id)} receives ${MESSAGES[CoreMessageType[type as keyof typeof CoreMessageType]]}.`,
   progress: (id) => `The trace shows what ${named(id)} knows about each follower's log.`,
   status: () => SUMMARY,
   logs: () => SUMMARY,
 };
 
-const MESSAGES: Readonly<Record<MessageType, string>> = {
+const MESSAGES: Readonly<Record<CoreMessageType, string>> = {
   [MessageType.PreVote]: 'a pre-vote request',
   [MessageType.PreVoteReply]: 'a pre-vote',
   [MessageType.Vote]: 'a vote request',
@@ -73,7 +73,7 @@ const MESSAGES: Readonly<Record<MessageType, string>> = {
   [MessageType.ReadIndexReply]: 'a read index',
   [MessageType.TimeoutNow]: 'an order to campaign',
   [MessageType.Snapshot]: 'a snapshot',
-  [MessageType.Synced]: 'the announcement of a sync',
+  [CoreMessageType.Synced]: 'the announcement of a sync',
 };
 
 /**

@@ -1,7 +1,7 @@
 /** The mapping between a Raft message's typed fields and its packed layout. */
 
 import t from 'tap';
-import { type CoreMessage, MessageType } from '../../../include/node.ts';
+import { type CoreMessage, CoreMessageType, MessageType } from '../../../include/node.ts';
 import { emptyMessage, packMessage, unpackMessage } from '../../../src/model/raft-message.ts';
 
 type Case = readonly [keyof typeof MessageType, Partial<CoreMessage>, index: number, hint: number];
@@ -46,7 +46,7 @@ for (const [name, field] of FLAGS) {
 }
 
 t.test('unpacking and packing loses nothing, even in fields that a type ignores', async (t) => {
-  for (const type of Object.values(MessageType)) {
+  for (const type of Object.values(CoreMessageType)) {
     for (const reject of [false, true]) {
       const packed = { ...packMessage(emptyMessage(type, 1, 2, 5)), reject, index: 7, hint: 3 };
       t.strictSame(packMessage(unpackMessage(packed)), packed);

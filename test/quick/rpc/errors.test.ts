@@ -1,6 +1,6 @@
 import t from 'tap';
 import { LIMITS } from '../../../include/limits.ts';
-import { MessageType } from '../../../include/node.ts';
+import { CoreMessageType } from '../../../include/node.ts';
 import * as rpc from '../../../include/rpc.ts';
 import { ERRORS, ErrorCode, FrameType, KvorumError, Retry } from '../../../include/rpc.ts';
 import * as limits from '../../../src/rpc/connections/limits.ts';
@@ -19,7 +19,7 @@ t.test('every error code has a unique number, a name, a retry rule and a text', 
 });
 
 t.test('frame type and message type numbers do not overlap', async (t) => {
-  const types = [...Object.values(FrameType), ...Object.values(MessageType)];
+  const types = [...Object.values(FrameType), ...Object.values(CoreMessageType)];
   t.equal(new Set(types).size, types.length);
   t.ok(types.every((type) => type > 0 && type <= 0xff));
 });

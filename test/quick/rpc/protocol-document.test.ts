@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs';
 import t from 'tap';
 import * as kvstore from '../../../include/kvstore.ts';
-import { MessageType } from '../../../include/node.ts';
+import { CoreMessageType } from '../../../include/node.ts';
 import * as rpc from '../../../include/rpc.ts';
 import { FrameType, KvorumError } from '../../../include/rpc.ts';
 import {
@@ -96,7 +96,7 @@ t.test('the tables of types and requests have every frame and message once', asy
   // The table of requests spells LeaseGrant as [LEASE_GRANT](#lease_grant).
   const plain = (name: string): string => name.replace(/\(.*\)|[[\]_]/g, '').toLowerCase();
   const listed = rows.filter(([cell]) => /^0x[0-9a-f]{2}$/.test(cell!));
-  const defined = Object.entries({ ...FrameType, ...MessageType });
+  const defined = Object.entries({ ...FrameType, ...CoreMessageType });
   t.strictSame(
     listed.map(([type, name]) => `${plain(name!)} ${Number(type)}`).sort(),
     defined.map(([name, type]) => `${plain(name)} ${type}`).sort(),

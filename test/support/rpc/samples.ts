@@ -5,7 +5,12 @@
 
 import type { AlarmAction, DowngradeAction } from '../../../include/kvstore.ts';
 import { LOG_LEVELS } from '../../../include/log.ts';
-import { ANCESTORS_MAX, MessageType, type Relation } from '../../../include/node.ts';
+import {
+  ANCESTORS_MAX,
+  CoreMessageType,
+  MessageType,
+  type Relation,
+} from '../../../include/node.ts';
 import {
   type ConnectionRole,
   ERRORS,
@@ -391,7 +396,7 @@ const proposals: Sample<unknown>[] = [
 ];
 
 /** In the packed layout, whose fields are those of the protocol's byte table. */
-const messages: Sample<unknown>[] = Object.entries(MessageType)
+const messages: Sample<unknown>[] = Object.entries(CoreMessageType)
   .filter(([, type]) => type !== MessageType.Snapshot)
   .map(([name, type]) =>
     sample({

@@ -1,6 +1,11 @@
 import { isDeepStrictEqual } from 'node:util';
 import t from 'tap';
-import { type CoreMessage, EntryType, MessageType } from '../../../../include/node.ts';
+import {
+  type CoreMessage,
+  CoreMessageType,
+  EntryType,
+  MessageType,
+} from '../../../../include/node.ts';
 import {
   ERROR_TEXT_BYTES_MAX,
   ErrorCode,
@@ -27,7 +32,7 @@ const ROUND_TRIPS = 200;
 t.test('the table of samples covers every frame type and message type', async (t) => {
   const covered = new Set(SAMPLES.map(({ type }) => type));
   for (const type of Object.values(FrameType)) t.ok(covered.has(type), `frame type ${type}`);
-  for (const type of Object.values(MessageType)) {
+  for (const type of Object.values(CoreMessageType)) {
     t.equal(covered.has(type), type !== MessageType.Snapshot, `message type ${type}`);
   }
 });

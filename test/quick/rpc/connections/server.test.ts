@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import t from 'tap';
 import { NO_LOG } from '../../../../include/log.ts';
-import { MessageType, NO_NODE } from '../../../../include/node.ts';
+import { CoreMessageType, MessageType, NO_NODE } from '../../../../include/node.ts';
 import {
   CloseReason,
   ConnectionRole,
@@ -192,7 +192,7 @@ t.test('messages of a peer arrive in order', async (t) => {
   const peer = await RawClient.greet(port, PEER_HELLO);
   t.strictSame(peers, [2]);
   const random = createRandom(1);
-  const types = Object.values(MessageType).filter((type) => type !== MessageType.Snapshot);
+  const types = Object.values(CoreMessageType).filter((type) => type !== MessageType.Snapshot);
   const sent = types.map((type) => ({ ...drawMessage(random, type), from: 2, to: 1 }));
   peer.write((writer) => {
     for (const message of sent) writeMessage(writer, message);

@@ -9,6 +9,7 @@
 
 import type { CoreMessage, CoreReady, Entry, NodeId } from '../../../../include/node.ts';
 import {
+  CoreMessageType,
   EntryType,
   MessageType,
   NO_ENTRIES,
@@ -104,7 +105,7 @@ const STEPS = 8_000;
 const CALM_TURNS_MAX = 2_000;
 /** Members that start empty, in runs with membership changes. */
 const JOINING: readonly NodeId[] = [5, 6];
-const ALL_TYPES = Object.values(MessageType);
+const ALL_TYPES = Object.values(CoreMessageType);
 
 /** Runs one seed. Throws if a property is violated. */
 export function runChaos(seed: number, canary: Canary): Outcome {
