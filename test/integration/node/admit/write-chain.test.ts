@@ -45,7 +45,8 @@ async function writerAt(t: Test, cluster: GrowingCluster, id: number, hello = OL
   const client = await RawClient.greet(cluster.ports.get(id)!, hello);
   t.teardown(() => Promise.all([opener.close(), client.close()]));
   const send = async (request: Request, on = client) => {
-    const isResponse = (frame: RawClient['frames'][number]) => frame.id === 1;
+    const isResponse = ({ id, type }: RawClient['frames'][number]) =>
+      id === 1 && type !== FrameType.Proposed;
     on.frames.length = 0;
     on.write((writer) => writeRequest(writer, 1, request));
     await until(() => on.frames.some(isResponse));

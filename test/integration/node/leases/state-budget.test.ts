@@ -62,6 +62,8 @@ t.test('full sessions reject a further one, until the idle ones have made room',
 
 t.test('a write that would add a response to full sessions waits for its retry', async (t) => {
   const lone = await start(t);
+  // A flush between the two measurements would free the written keys and log entries too.
+  lone.member.writes.flushPacer.run = () => {};
   const { session } = await lone.write(OPEN);
   const { count, code } = await fill((slot) => lone.once(session, slot + 1, PUT));
   t.equal(code, ErrorCode.TooManyRequests);
