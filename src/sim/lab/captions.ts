@@ -41,6 +41,7 @@ const COMMAND_CAPTIONS: Readonly<Record<string, (...words: string[]) => string>>
   start: (id) => `${named(id)} restarts from its disk.`,
   propose: (id, ...texts) =>
     `A client asks ${named(id)} to write ${conjunction.format(texts.map((text) => `"${text}"`))}.`,
+  await: (id, peer) => `${named(id)} learns that a client of ${named(peer)} waits for that write.`,
   read: (id, ...reads) =>
     `${named(id)} receives ${reads.length === 1 ? 'a read' : `${reads.length} reads`}.`,
   transfer: (id, to) => `${named(id)} is asked to transfer leadership to ${named(to)}.`,
