@@ -16,12 +16,11 @@
 import type { LogIndex, NodeId } from '../../../include/node.ts';
 import { CoreMessageType, ProgressState, Role } from '../../../include/node.ts';
 import { assert } from '../../base/assert.ts';
-import { latestConfiguration } from './configurations.ts';
 import { commitTo, lastIndexOf, termAt } from './log.ts';
 import { createMessage, send } from './message.ts';
 import type { Progress } from './progress.ts';
 import { quorumValue } from './quorum.ts';
-import { isSelfAdmitted, type Raft } from './state.ts';
+import { isMembershipSettled, isSelfAdmitted, type Raft } from './state.ts';
 
 /**
  * On a leader: records that a client of member `id` waits for the last entry.
@@ -89,8 +88,5 @@ export function isMajorityWith(raft: Raft, follower: Progress): boolean {
 
 function mayAnnounce(raft: Raft, follower: Progress): boolean {
   assert(raft.role === Role.Leader, 'only a leader announces its sync', raft.role);
-  const { commitIndex } = raft.log;
-  const isSettled =
-    latestConfiguration(raft.configurations).index <= commitIndex && raft.outgoing.length === 0;
-  return isSettled && commitIndex >= raft.termStartIndex && isMajorityWith(raft, follower);
+  return isMembershipSettled(raft) && isMajorityWith(raft, follower);
 }

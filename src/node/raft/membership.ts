@@ -36,7 +36,7 @@ import { confirmReadRound } from './read-index.ts';
 import { flushAppends } from './replicate.ts';
 import { becomeFollower } from './role.ts';
 import type { Raft } from './state.ts';
-import { activateConfiguration, isVoter } from './state.ts';
+import { activateConfiguration, isMembershipSettled, isVoter } from './state.ts';
 import { abortTransfer } from './transfer.ts';
 
 /**
@@ -85,13 +85,8 @@ export function changeIncarnations(
 export function checkConfigurationChange(raft: Raft): ChangeResult {
   if (raft.role !== Role.Leader) return ChangeResult.NotLeader;
   if (raft.transferTarget !== NO_NODE) return ChangeResult.Transferring;
-  const { configuration, log } = raft;
   // Majorities are only known to overlap between one configuration and the next.
-  const isSettled = latestConfiguration(raft.configurations).index <= log.commitIndex;
-  // A leader does not know the commit index until it commits an entry of its term (thesis 6.4).
-  const isReady = log.commitIndex >= raft.termStartIndex;
-  if (!isSettled || !isReady || configuration.outgoing.length > 0) return ChangeResult.Pending;
-  return ChangeResult.Accepted;
+  return isMembershipSettled(raft) ? ChangeResult.Accepted : ChangeResult.Pending;
 }
 
 /** Returns the configuration as of the entry at `index`, which must be at least startIndex. */

@@ -46,7 +46,7 @@ import type { Progress } from './progress.ts';
 import { quorumValue } from './quorum.ts';
 import { hasReadLease } from './read-lease.ts';
 import { scheduleCommitUpdate, sendHeartbeat } from './replicate.ts';
-import type { PendingRead, Raft } from './state.ts';
+import { knowsCommitIndex, type PendingRead, type Raft } from './state.ts';
 
 /**
  * Requests a read index. The result appears in a later Ready, in `reads` or `readsRefused`.
@@ -162,10 +162,6 @@ export function rejectAllReads(raft: Raft): void {
   const rejected = raft.reads.open;
   raft.reads.open = [];
   for (const read of rejected) rejectRead(raft, read);
-}
-
-function knowsCommitIndex(leader: Raft): boolean {
-  return leader.log.commitIndex >= leader.termStartIndex;
 }
 
 /** Asks the voters to confirm leadership. A lease or a sole voter confirms the round at once. */

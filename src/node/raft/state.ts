@@ -283,6 +283,17 @@ export function isBelowFloor({ log, floor }: Raft): boolean {
   return endsBefore(lastIndexOf(log), lastTermOf(log), floor);
 }
 
+/** Returns whether a leader has committed an entry of its term (thesis 6.4). */
+export function knowsCommitIndex(leader: Raft): boolean {
+  return leader.log.commitIndex >= leader.termStartIndex;
+}
+
+/** Returns whether a leader knows that no membership change is in progress. */
+export function isMembershipSettled(leader: Raft): boolean {
+  const isCommitted = latestConfiguration(leader.configurations).index <= leader.log.commitIndex;
+  return isCommitted && leader.outgoing.length === 0 && knowsCommitIndex(leader);
+}
+
 /** Returns whether the configuration lists this member as a voter. */
 export function isVoter(raft: Raft): boolean {
   const { voters, outgoing } = raft.configuration;
