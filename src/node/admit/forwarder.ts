@@ -28,13 +28,14 @@ import { heldWritesBytesMax } from '../../base/memory.ts';
 import { Ring } from '../../base/ring.ts';
 import { isWriteType } from '../../rpc/codecs/command.ts';
 import { CONNECTION_TICK_MS } from '../../rpc/connections/limits.ts';
-import type { PlacedWrite, PlacedWrites } from '../apply/write-replies.ts';
+import type { PlacedWrites } from '../apply/write-replies.ts';
 import type { MemberLoop } from '../member/options.ts';
 import {
   type Forwarded,
   LeaderConnection,
   type LeaderConnectionOwner,
   type Outcome,
+  type Placed,
 } from './leader-connection.ts';
 
 /** A response that waits until this member has applied `index`. */
@@ -45,9 +46,6 @@ type Held = {
   readonly deadlineMs: number;
 };
 
-/** A write whose entry the leader has named. */
-type Placed = PlacedWrite & { readonly index: LogIndex; isAnswered: boolean };
-
 /** Forwards one member's requests to the leader. */
 export class Forwarder {
   /** Dials any member in the Member role. */
@@ -57,8 +55,7 @@ export class Forwarder {
   /** A former leader's connection stays open until it has answered its requests. */
   readonly #connections = new Map<NodeId, LeaderConnection>();
   readonly #held = new Ring<Held>();
-  readonly #placedByIndex: PlacedWrites;
-  readonly #placed = new Map<Forwarded, Placed>();
+  readonly #placed: PlacedWrites;
   readonly #bytesMax: number;
   #count = 0;
   #sizeBytes = 0;
@@ -68,7 +65,7 @@ export class Forwarder {
 
   constructor(member: MemberLoop, placed: PlacedWrites, dial: LeaderConnectionOwner['dial']) {
     this.#member = member;
-    this.#placedByIndex = placed;
+    this.#placed = placed;
     this.#bytesMax = heldWritesBytesMax(member.options.limits);
     this.dial = dial;
     this.#owner = {
@@ -120,7 +117,7 @@ export class Forwarder {
   }
 
   #place(forwarded: Forwarded, leader: NodeId, index: LogIndex, term: Term): void {
-    if (this.#placed.has(forwarded)) return;
+    if (forwarded.placed !== undefined) return;
     const placed: Placed = {
       leader,
       index,
@@ -133,17 +130,15 @@ export class Forwarder {
         forwarded.responder.respond(forwarded.id, reply);
       },
     };
-    this.#placed.set(forwarded, placed);
-    this.#placedByIndex.set(index, placed);
+    forwarded.placed = placed;
+    this.#placed.set(index, placed);
   }
 
   /** Stops waiting for a write's entry. Returns whether its apply has answered the client. */
-  #unplace(forwarded: Forwarded): boolean {
-    const placed = this.#placed.get(forwarded);
+  #unplace({ placed }: Forwarded): boolean {
     if (placed === undefined) return false;
-    this.#placed.delete(forwarded);
     // A later leader may have given the index to another write.
-    if (this.#placedByIndex.get(placed.index) === placed) this.#placedByIndex.delete(placed.index);
+    if (this.#placed.get(placed.index) === placed) this.#placed.delete(placed.index);
     return placed.isAnswered;
   }
 

@@ -35,6 +35,7 @@ import { decodeReply } from '../../rpc/codecs/reply.ts';
 import { writeRequest } from '../../rpc/codecs/request.ts';
 import type { Connection, OnFrame } from '../../rpc/connections/connection.ts';
 import type { DialCallbacks } from '../../rpc/connections/dial.ts';
+import type { PlacedWrite } from '../apply/write-replies.ts';
 import type { Responder } from '../respond/responder.ts';
 
 /** Maximum requests in flight. At CLIENT_INFLIGHT_MAX the leader would stop reading pings too. */
@@ -54,7 +55,12 @@ export type Forwarded = {
   readonly replyType: RequestType;
   /** The request's type and body, which are sent unchanged. */
   readonly data: Buffer;
+  /** Set by the forwarder once the leader has named the write's entry. */
+  placed?: Placed;
 };
+
+/** The entry of a forwarded write, and whether its apply has answered the client. */
+export type Placed = PlacedWrite & { readonly index: LogIndex; isAnswered: boolean };
 
 /** The result of a forwarded request. */
 export type Outcome = Reply | { readonly code: ErrorCode; readonly detail: string };
