@@ -127,23 +127,39 @@ function identityOf({ clusterId, history }: Source, all: readonly Source[]): str
 }
 
 function splitForks(group: readonly Source[]): Source[][] {
+  // Leaders come first, so that their forks exist when their followers choose one.
   const rank = (source: Source): number =>
-    4 * Number(isLive(source)) + Number(isServing(source)) - 2 * Number(isContradicted(source));
+    8 * +isLive(source) + 2 * +isServing(source) + +isLeading(source) - 4 * +isContradicted(source);
   const forks: Source[][] = [];
   const timelines = group.filter(({ kind }) => kind === 'backup');
   const sorted = [timelines, group.filter((each) => !timelines.includes(each))].flatMap((part) =>
     sortByDescent(part, compareInGroup),
   );
   for (const source of sorted.sort((a, b) => rank(b) - rank(a))) {
-    const fork = forks.find((each) => {
+    const fitting = forks.filter((each) => {
       // A cluster that serves writes the latest of its timelines, which comes first.
       const mayBeForked = !each.some(isServing);
       return each.every((other) => agree(source, other, mayBeForked));
     });
+    // A later term alone does not show that a fork has this source's entries.
+    const fork =
+      fitting.find((each) => each.some((other) => endAlike(source, other))) ?? fitting[0];
     if (fork === undefined) forks.push([source]);
     else fork.push(source);
   }
   return forks;
+}
+
+/** Returns whether two logs end in one term with the same members, as those of one leader do. */
+function endAlike(a: Source, b: Source): boolean {
+  if (a.configuration === undefined || b.configuration === undefined) return false;
+  return (
+    a.lastTerm === b.lastTerm && generationOf(a.configuration) === generationOf(b.configuration)
+  );
+}
+
+function isLeading(source: Source): boolean {
+  return isServing(source) && source.running?.leader === source.nodeId;
 }
 
 function agree(a: Source, b: Source, mayBeForked: boolean): boolean {
@@ -172,8 +188,7 @@ function contradicts(a: Source, b: Source): boolean {
 
 /** Returns whether `a` still leads, although `b` shows that a later term has removed it. */
 function leadsAfterRemoval(a: Source, b: Source): boolean {
-  if (!isServing(a) || a.running?.leader !== a.nodeId || b.configuration === undefined)
-    return false;
+  if (!isLeading(a) || b.configuration === undefined) return false;
   return wasRemoved(b.configuration, a.nodeId!) && (b.lastTerm ?? 0) > (a.lastTerm ?? Infinity);
 }
 

@@ -117,6 +117,17 @@ t.test(
   },
 );
 
+t.test('the followers of a rolled-back leader belong to its history', async (t) => {
+  const later = { configuration: configurationOf([3, 4, 5], 6), lastTerm: 4 };
+  const cluster = [3, 4, 5].map((id) => member(id, 64, 3, later));
+  const returned = [member(0, 32, 0), directory(1, 16), member(2, 32, 0)];
+  for (const order of [returned, returned.toReversed()]) {
+    const facts = { sources: [...cluster, ...order], unreadable: [], caller: CALLER };
+    const ids = diagnose(facts).histories.map(({ sources }) => sources.map(({ nodeId }) => nodeId));
+    t.strictSame(ids.map((each) => each.join()).sort(), ['0,2,1', '3,4,5']);
+  }
+});
+
 t.test('an intact majority that runs without a leader is not forced either', async (t) => {
   t.strictSame(actionsOf(advise(member(0, 9), member(1, 9), member(2, 9))), ['inspect']);
 });
