@@ -14,9 +14,13 @@ import {
   readIdentity,
 } from '../node/start/identity-file.ts';
 import { readIncarnationFile } from '../node/start/incarnation-file.ts';
-import { isAutoRestored, TIMELINE_NAME } from '../node/start/restore.ts';
 import { openRunningFile } from '../node/start/running-file.ts';
-import { readAncestorsFile, readConflictFile } from '../node/start/standing-files.ts';
+import {
+  isAutoRestored,
+  readAncestorsFile,
+  readConflictFile,
+  TIMELINE_NAME,
+} from '../node/start/standing-files.ts';
 import { checkWalLink, checkWalReadable, linkedWalDir } from '../node/start/wal-directory.ts';
 import { PAIRING_NAME } from '../node/start/wal-pairing.ts';
 import { inspectOwner } from '../node/wal/inspect.ts';

@@ -6,6 +6,7 @@ import type { NodeOptions } from './options.ts';
 import type { Founding } from './peers/first-election.ts';
 import { shareHost } from './peers/roster.ts';
 import { lastIndex, type Raft } from './raft/raft.ts';
+import type { IncarnationStorage } from './standing/own-incarnation.ts';
 
 const START_ALL = "start every listed member, and check that this member's volume is mounted";
 const EMPTY_REMEDY =
@@ -15,20 +16,17 @@ const RESTORED_REMEDY =
   `${START_ALL}. If a member is lost for good, run kvorum backup restore into new data ` +
   'directories on the others';
 
-/**
- * Returns what a member must wait for, or undefined if it founds nothing.
- *
- * @param isManual an operator has forced or restored the directory
- */
+/** Returns what a member must wait for, or undefined if it founds nothing. */
 export async function planFounding(
   options: NodeOptions,
   raft: Raft,
-  isManual: boolean,
+  directory: Pick<IncarnationStorage, 'isManual' | 'isAutoRestored'>,
 ): Promise<Founding | undefined> {
   const { configuration } = raft;
+  const isManual = directory.isManual();
   const isEmpty = lastIndex(raft) === 0 && isMember(configuration, raft.id);
   const isJustRestored =
-    (options.isAutoRestored || isManual) && configuration.incarnations === undefined;
+    (directory.isAutoRestored() || isManual) && configuration.incarnations === undefined;
   // A force flag that has stayed set forces nothing once other members have joined.
   const isForced = options.forcesNewCluster === true && isAlone(configuration, raft.id);
   const isFounding = isEmpty || isJustRestored || isForced;

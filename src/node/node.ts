@@ -95,7 +95,7 @@ async function startRun(
   const discard = (reason: string): Promise<void> =>
     stop({ handsOver: false }, () => setAside(options, machine, directory, reason));
   const raft = createCore(options, storage, machine.random);
-  const founding = await planFounding(options, raft, directory.isManual());
+  const founding = await planFounding(options, raft, directory);
   const place = listenAddressOf(options, raft.configuration);
   const network = createNetwork(options, machine, storage, place);
   const runtime = machine.measureRuntime();
@@ -203,7 +203,6 @@ function memberSettings(options: NodeOptions) {
   return {
     clusterId: cluster.clusterId,
     isStandalone: options.isStandalone,
-    isAutoRestored: options.isAutoRestored,
     createsRoot: options.createsRoot,
     reportOnServer: options.reportOnServer,
     version: options.version,

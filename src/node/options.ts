@@ -52,8 +52,6 @@ export type NodeOptions = Pick<NetworkOptions, 'tls' | 'secret' | 'limits' | 'li
   readonly acceptsDataLoss?: boolean;
   /** With `forcesNewCluster`: where the member is from now on, if not at its recorded address. */
   readonly forcedPlace?: ForcedPlace | undefined;
-  /** The directory was filled by `--backup-auto-restore`, and yields to a cluster that exists. */
-  readonly isAutoRestored?: boolean | undefined;
   /** The server creates the user root by itself, which is therefore no client's data. */
   readonly createsRoot?: boolean | undefined;
   /** Called if the member is empty and may found a cluster. With an obstacle, it only joins one. */

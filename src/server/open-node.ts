@@ -156,10 +156,8 @@ function nodeOptions(start: NodeStart): Omit<NodeOptions, 'clock'> {
 /** Returns the options by which a member's backups decide whether it may found a cluster. */
 async function recoveryOptions({ config, identity }: NodeStart): Promise<Partial<NodeOptions>> {
   if (config.backup === undefined) return {};
-  const { isAutoRestored } = await import('../node/start/restore.ts');
   const { findFoundingObstacle } = await import('./bootstrap/founding.ts');
   return {
-    isAutoRestored: isAutoRestored(config.dataDir),
     findFoundingObstacle: () => findFoundingObstacle(config.backup, identity.cluster.clusterId),
   };
 }

@@ -77,7 +77,6 @@ export function createCluster(
   const incarnationGuard = new IncarnationGuard({
     ...common,
     clusterId: options.clusterId,
-    isAutoRestored: options.isAutoRestored,
     directory,
     standing,
     foreignNodes,

@@ -69,7 +69,6 @@ export type MemberOptions = {
   readonly isStandalone?: boolean | undefined;
   /** The member was removed, or superseded for a reason, and must stop. May be repeated. */
   readonly onRemoved: (reason?: string) => void;
-  readonly isAutoRestored?: IncarnationGuardOptions['isAutoRestored'];
   readonly createsRoot?: StandingOptions['createsRoot'];
   /** May be called repeatedly. */
   readonly onDiscard: IncarnationGuardOptions['onDiscard'];

@@ -30,8 +30,6 @@ export type MeetingHost = {
   readonly standing: Standing;
   readonly foreignNodes: ForeignNodes;
   readonly transport: Pick<Transport, 'peers'>;
-  /** The directory was filled by `--backup-auto-restore`. */
-  readonly isAutoRestored?: boolean | undefined;
   /** Moves the log and the store aside, and restarts the node, under `clusterId` if given. */
   readonly onDiscard: (reason: string, clusterId?: bigint) => void;
   /** Ends the node: it was removed, or its history was superseded for the given reason. */
@@ -74,7 +72,7 @@ export function meetForeignNode(
     isProvisional,
     isListedUnderOtherId,
     isRestored: host.standing.bornId !== 0n,
-    isAutoRestored: host.isAutoRestored === true,
+    isAutoRestored: host.standing.isAutoRestored,
     // A member without a recorded directory has never run, so a descendant at its address is a
     // copy of some other member, and no successor.
     isInMembersPlace: isDialled && isInPlace && own.recorded !== NO_INCARNATION,
@@ -126,8 +124,8 @@ export function isMistakenRestore(
  * Returns whether this member restored a backup by itself, and no client has written since. The log
  * shows that only while it starts at the restored index, because compacted entries may be writes.
  */
-function isRestoreUnused({ raft, standing, isAutoRestored }: MeetingHost): boolean {
+function isRestoreUnused({ raft, standing }: MeetingHost): boolean {
   const index = core.startIndex(raft);
-  if (!isAutoRestored || standing.ancestors.at(-1)?.index !== index) return false;
+  if (!standing.isAutoRestored || standing.ancestors.at(-1)?.index !== index) return false;
   return standing.isUnusedAfter(index);
 }

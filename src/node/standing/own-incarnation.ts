@@ -55,6 +55,8 @@ export type IncarnationStorage = {
   readonly isManual: () => boolean;
   /** @throws NodeFault DirectoryUnusable */
   readonly saveManual: (isManual: boolean) => void;
+  /** Whether `--backup-auto-restore` has restored the data that the directory holds. */
+  readonly isAutoRestored: () => boolean;
   /** Defined from a force or a restore until the next start without the flag. */
   readonly forceUse: () => ForceUse | undefined;
   /** @throws NodeFault DirectoryUnusable */

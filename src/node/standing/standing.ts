@@ -151,6 +151,11 @@ export class Standing {
     return this.#options.directory.ancestors();
   }
 
+  /** Whether `--backup-auto-restore` has restored this member's data. */
+  get isAutoRestored(): boolean {
+    return this.#options.directory.isAutoRestored();
+  }
+
   /**
    * The cluster id that the member list implies, if the cluster has another after a restore or a
    * force at a new address (ClusterIds in include/standing.ts); otherwise 0.

@@ -23,7 +23,14 @@ import {
   writeFileAtomically,
 } from './directory-files.ts';
 import { IDENTITY_NAME } from './identity-file.ts';
-import { ANCESTORS_NAME, CONFLICT_NAME, MANUAL_NAME, MISMATCH_NAME } from './standing-files.ts';
+import {
+  ANCESTORS_NAME,
+  CONFLICT_NAME,
+  MANUAL_NAME,
+  MISMATCH_NAME,
+  ORIGIN_NAME,
+  TIMELINE_NAME,
+} from './standing-files.ts';
 
 /** The content of the file. */
 export type IncarnationFile = {
@@ -57,6 +64,8 @@ const DATA_NAMES: readonly string[] = [
   MANUAL_NAME,
   CONFLICT_NAME,
   MISMATCH_NAME,
+  ORIGIN_NAME,
+  TIMELINE_NAME,
 ];
 
 const PATTERN = new RegExp(

@@ -35,16 +35,8 @@ import { type DataDirectory, openDataDirectory } from './data-directory.ts';
 import { DIRECTORY_MODE } from './directory-files.ts';
 import { DRAFT_NAME, leavesEmpty } from './empty-directory.ts';
 import { IDENTITY_NAME, rewriteIdentity } from './identity-file.ts';
+import { AUTOMATIC_ORIGIN, ORIGIN_NAME, TIMELINE_NAME } from './standing-files.ts';
 import { checkWalDirectoryUsable } from './wal-directory.ts';
-
-/** The name of the file that records where a restored directory's state came from. */
-export const ORIGIN_NAME = 'origin';
-
-/** The origin of a directory that `--backup-auto-restore` has filled. */
-export const AUTOMATIC_ORIGIN = 'restored automatically\n';
-
-/** The name of the file that records which backup timeline a directory was restored from. */
-export const TIMELINE_NAME = 'timeline';
 
 /** The source, destination and member identity of a restore. */
 export type RestoreOptions = {
@@ -109,12 +101,6 @@ export function restoredClusterId(
   // Release 0.10 skips by other rules, so its members must get another id.
   if (bumpRevision !== 0) hash.update(` minimum ${bumpRevision}`);
   return hash.digest().readBigUInt64BE(0);
-}
-
-/** Returns whether `--backup-auto-restore` has filled a directory. */
-export function isAutoRestored(path: string): boolean {
-  const file = join(path, ORIGIN_NAME);
-  return fs.existsSync(file) && fs.readFileSync(file, 'utf8') === AUTOMATIC_ORIGIN;
 }
 
 /**

@@ -10,6 +10,7 @@
  *
  * `force-used` has the line `forced at HOST:PORT` or `restored`. Release 0.10 left it empty.
  * `manual` is an empty file, which exists if an operator has forced or restored the directory.
+ * Only a restore writes `origin` and `timeline` (restore.ts), which are plain text.
  */
 
 import * as fs from 'node:fs';
@@ -42,6 +43,15 @@ export const ANCESTORS_NAME = 'ancestors';
 /** The file that marks a directory which an operator has forced or restored. */
 export const MANUAL_NAME = 'manual';
 
+/** The name of the file that records where a restored directory's state came from. */
+export const ORIGIN_NAME = 'origin';
+
+/** The origin of a directory that `--backup-auto-restore` has filled. */
+export const AUTOMATIC_ORIGIN = 'restored automatically\n';
+
+/** The name of the file that records which backup timeline a directory was restored from. */
+export const TIMELINE_NAME = 'timeline';
+
 /** The file that keeps a force flag from acting again. */
 export const FORCE_USED_NAME = 'force-used';
 
@@ -70,6 +80,7 @@ export function openStandingFiles(
   | 'saveAncestors'
   | 'isManual'
   | 'saveManual'
+  | 'isAutoRestored'
   | 'forceUse'
   | 'saveForceUse'
 > {
@@ -77,6 +88,7 @@ export function openStandingFiles(
   let mismatch = readMismatchFile(path);
   let ancestors = readAncestorsFile(path);
   let isManual = fs.existsSync(join(path, MANUAL_NAME));
+  const wasAutoRestored = isAutoRestored(path);
   return {
     conflict: () => conflict,
     saveConflict: (next) => {
@@ -101,12 +113,19 @@ export function openStandingFiles(
       );
       isManual = next;
     },
+    isAutoRestored: () => wasAutoRestored,
     forceUse: () => readForceUsedFile(path),
     saveForceUse: (use) => {
       const line = use?.kind === 'forced' ? `forced at ${use.address}` : use?.kind;
       guard(() => writeLines(path, FORCE_USED_NAME, line === undefined ? [] : [line]));
     },
   };
+}
+
+/** Returns whether `--backup-auto-restore` has filled a directory. */
+export function isAutoRestored(path: string): boolean {
+  const file = join(path, ORIGIN_NAME);
+  return fs.existsSync(file) && fs.readFileSync(file, 'utf8') === AUTOMATIC_ORIGIN;
 }
 
 /** Reads the `conflict` file, if any. @throws NodeFault DirectoryCorrupt, DirectoryNewer */

@@ -24,7 +24,7 @@ import { memoryBudget } from '../../base/memory.ts';
 import { startThread } from '../../base/thread.ts';
 import { ChangeFeed } from '../../node/change-feed.ts';
 import type { Node } from '../../node/node.ts';
-import { TIMELINE_NAME } from '../../node/start/restore.ts';
+import { TIMELINE_NAME } from '../../node/start/standing-files.ts';
 import { WORKER_LIMITS } from '../threads/v8-tuning.ts';
 import type { BackupWorkerData, FromBackupThread, SourceCall, ToBackupThread } from './messages.ts';
 import { backupFamilies } from './metrics.ts';

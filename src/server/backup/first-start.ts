@@ -14,7 +14,7 @@ import { checkTarget, openTarget } from '../../backup/target/open-target.ts';
 import type { Target } from '../../backup/target/target.ts';
 import { formatEndpoint } from '../../client/routing/endpoint.ts';
 import { readIdentity } from '../../node/start/identity-file.ts';
-import { AUTOMATIC_ORIGIN } from '../../node/start/restore.ts';
+import { AUTOMATIC_ORIGIN } from '../../node/start/standing-files.ts';
 import type { MemberIdentity } from '../bootstrap/join.ts';
 import type { StartObserver } from '../start-observer.ts';
 import { countRunning, createProbe, findOtherCluster } from './probe-peers.ts';

@@ -36,12 +36,8 @@ import { countMembers, type RestoredCluster, readRestoredCluster } from '../../e
 import { entriesAfter } from '../../etcd/wal/read-log.ts';
 import { listSegments, readSegments } from '../../etcd/wal/segments.ts';
 import { firstConfiguration } from '../../node/peers/roster.ts';
-import {
-  isAutoRestored,
-  ORIGIN_NAME,
-  restoreDirectory,
-  restoredClusterId,
-} from '../../node/start/restore.ts';
+import { restoreDirectory, restoredClusterId } from '../../node/start/restore.ts';
+import { isAutoRestored, ORIGIN_NAME } from '../../node/start/standing-files.ts';
 import { newClusterOf } from '../discovery/new-cluster.ts';
 import { SKIP_NOTICE, type StartObserver } from '../start-observer.ts';
 import { memberAddress } from '../urls.ts';

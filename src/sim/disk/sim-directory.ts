@@ -154,6 +154,7 @@ function standingFilesOf(metadata: MetadataFiles): ReturnType<typeof openStandin
     saveManual: (isManual) => {
       metadata.isManual = isManual;
     },
+    isAutoRestored: () => false,
     forceUse: () => metadata.forceUse,
     saveForceUse: (use) => {
       metadata.forceUse = use;

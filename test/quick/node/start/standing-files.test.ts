@@ -8,7 +8,11 @@ import { createRandom } from '../../../../src/base/random.ts';
 import { generateReplacement } from '../../../../src/node/standing/own-incarnation.ts';
 import { openDataDirectory } from '../../../../src/node/start/data-directory.ts';
 import { ensureIncarnation } from '../../../../src/node/start/incarnation.ts';
-import { readAncestorsFile, readConflictFile } from '../../../../src/node/start/standing-files.ts';
+import {
+  AUTOMATIC_ORIGIN,
+  readAncestorsFile,
+  readConflictFile,
+} from '../../../../src/node/start/standing-files.ts';
 
 const CONFLICT = { kind: ConflictKind.RolledBack, peer: 2, history: 0xa1b2c3d };
 const ANCESTORS = [
@@ -55,6 +59,25 @@ t.test('they move aside with the data that they describe', async (t) => {
   t.equal(readConflictFile(path), undefined);
   t.equal(readFileSync(join(aside, 'mismatch'), 'utf8'), 'format 1\nafter 5\ncommit 9\n');
 });
+
+t.test(
+  'a member that has set an automatic restore aside no longer counts as restored',
+  async (t) => {
+    const path = await createFiles(t);
+    writeFileSync(join(path, 'origin'), AUTOMATIC_ORIGIN);
+    writeFileSync(join(path, 'timeline'), '00000000000a-1');
+    const restored = await open(path);
+    t.equal(restored.isAutoRestored(), true);
+    const aside = restored.setAside(generateReplacement(createRandom(1)), 0);
+    await restored.close();
+    const emptied = await open(path);
+    t.equal(emptied.isAutoRestored(), false);
+    await emptied.close();
+    t.notOk(existsSync(join(path, 'timeline')));
+    t.equal(readFileSync(join(aside, 'origin'), 'utf8'), AUTOMATIC_ORIGIN);
+    t.equal(readFileSync(join(aside, 'timeline'), 'utf8'), '00000000000a-1');
+  },
+);
 
 for (const name of ['conflict', 'mismatch', 'ancestors']) {
   for (const [text, kind] of [

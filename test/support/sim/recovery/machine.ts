@@ -334,7 +334,6 @@ export class Run {
       clock: { ...clock, wallMs: () => Math.floor(clock.wallMs()) },
       log: this.log(),
       listens: false,
-      isAutoRestored: this.volume.isAutoRestored,
       onFatal: (cause) => this.exit(cause),
       onRestored: (clusterId) => {
         if (isAdopting) return;

@@ -163,6 +163,7 @@ export class Volume {
       checkInPlace: () => {
         if (user.mounted() !== this) throw replacedFault(DATA_DIR);
       },
+      isAutoRestored: () => this.isAutoRestored,
       incarnation: () => own,
       // A small file is written by its path, so it lands in whatever is mounted there.
       saveIncarnation: (saved) => {
@@ -192,6 +193,8 @@ export class Volume {
         user.onSetAside(this.copy());
         const { lastRun, memoryLoss } = this.provenance;
         this.provenance = { ...blankProvenance(), lastRun, lineage: { lastRun }, memoryLoss };
+        this.timeline = '';
+        this.isAutoRestored = false;
         return opened.setAside(replacement, wallMs);
       },
     };
