@@ -65,6 +65,13 @@ const VARIANT_REGRESSIONS = new Map([
   [3090, 'only a conflict marker shows that a timeline is the successor'],
 ]);
 
+/** The same for seeds that also need their accident of a single disk. */
+const DISK_REGRESSIONS = new Map([
+  [1487, 'two leaders have opened their timelines at the same time'],
+  [1679, 'a grown copy was forced from a restore that had never had a leader'],
+  [1703, 'a rolled-back leader has followers that its cluster has removed'],
+]);
+
 t.setTimeout(1_200_000);
 
 t.test('no combination of accidents violates a recovery rule', async (t) => {
@@ -104,6 +111,7 @@ t.test('the rules and the advice hold in the seeds that once broke them', async 
     const variant = { ...generateVariant(seed), diskAccident: undefined };
     await t.resolves(runRecovery(seed, { variant }), situation);
   }
+  for (const [seed, situation] of DISK_REGRESSIONS) await t.resolves(runRecovery(seed), situation);
 });
 
 t.test('a seed gives the same run in any order', async (t) => {

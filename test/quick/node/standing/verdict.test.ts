@@ -112,6 +112,7 @@ const meetings = {
     [{ ...grown, ...seeded }, { ...several, ...restored, isRestored: true }, Continue],
     [initial, { ...claimed, ...restored }, Rival],
   ],
+  // A copy that was forced from that restore before its first leader shows the same evidence.
   'wiped founders restore the file from which their cluster was created': [
     [{ ...grown, ...seeded }, { ...several, isRestored: true }, Continue],
     [{ ...initial, ...seeded }, { ...claimed, isRestored: true }, Rival],

@@ -41,8 +41,9 @@ export type Snapshot = Archive & {
   readonly state: State | undefined;
 };
 
-/** When a timeline was first and last written, in simulated milliseconds, and by which history. */
+/** When a timeline began and was last written, in simulated milliseconds, and by which history. */
 export type Period = {
+  /** When its first leader read the other timelines. A later write to one of them is concurrent. */
   readonly fromMs: number;
   readonly toMs: number;
   /** When its last leader began to upload. */
@@ -151,12 +152,17 @@ export class Backups {
         ? new Promise(() => {})
         : source.readChanges(index);
     const openedMs = site.world.nowMs;
+    let listedMs = openedMs;
+    const list: Target['list'] = (folder, after) => {
+      if (folder === '') listedMs = site.world.nowMs;
+      return target.list(folder, after);
+    };
     const put: Target['put'] = async (name, body) => {
       await target.put(name, body);
       const [timeline = ''] = name.split('/');
       const { nowMs } = site.world;
       this.periods.set(timeline, {
-        fromMs: nowMs,
+        fromMs: listedMs,
         history: run.state?.history,
         ...this.periods.get(timeline),
         toMs: nowMs,
@@ -169,7 +175,7 @@ export class Backups {
       config: CONFIG,
       queuedBytesMax: BACKUP_QUEUED_BYTES_MAX,
       dataDir: site.scratchDir,
-      target: { ...target, put },
+      target: { ...target, list, put },
       source: { ...source, readChanges },
       restoredFrom: run.volume.timeline,
       clock,

@@ -1,8 +1,9 @@
 /**
  * Checks that a working majority of several members, which holds writes, stops for another history
  * only if that one has replaced it by a force or a restore, or is the one whose members it has
- * replaced. A copy at another address is never a reason. A majority that is still starting or
- * electing does not stop for a history that its wiped members have begun.
+ * replaced. A copy at another address is no reason, unless nothing shows that it is one.
+ * A majority that is still starting or electing does not stop for a history that its wiped members
+ * have begun.
  */
 
 import { ConflictKind, type Incarnation } from '../../../../include/node.ts';
@@ -11,8 +12,9 @@ import { must } from '../../../../src/sim/world/violation.ts';
 import { type History, hasData } from './histories.ts';
 import type { Run } from './machine.ts';
 import { hasTakenPlaceIn } from './prevailing.ts';
-import { Property } from './properties.ts';
+import { Property, UndetectableCase } from './properties.ts';
 import type { Site } from './site.ts';
+import { isLikeRepeatedRestore } from './undetectable.ts';
 import { SERVING_MS } from './workload.ts';
 
 /** The working majorities, and the conflicts of their members. */
@@ -54,6 +56,10 @@ export class Majorities {
     const isMinorityLost =
       other !== undefined && hasTakenPlaceIn(other, history) && this.#keepsMajority(run);
     if (!isMinorityLost && !this.#isWorking(run)) return;
+    if (other !== undefined && lists(other, run) && isLikeRepeatedRestore(history, other)) {
+      this.#site.world.counters.count(UndetectableCase.RepeatedRestore);
+      return;
+    }
     const isReason =
       other !== undefined &&
       (!other.isCopy || other.hasTakenOver) &&

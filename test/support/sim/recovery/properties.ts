@@ -34,6 +34,7 @@ export const UndetectableCase = {
     'undetectable: empty members found a cluster before an unawaited survivor reaches them',
   RolledBack: 'undetectable: a rolled-back directory votes before a better witness reaches it',
   TakenOver: 'undetectable: an empty member joins a copy that lists its address',
+  RepeatedRestore: 'undetectable: a grown copy was forced from a restore before its first leader',
   Outgrown: 'undetectable: a second cluster has changed its members as often as the first',
   NeverRan: 'undetectable: a member of a second cluster has never run in the first',
   Joined: 'undetectable: a member has joined a second cluster that others restored automatically',

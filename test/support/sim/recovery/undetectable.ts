@@ -52,6 +52,16 @@ export function excuseSecondCluster(run: Run, state: State): UndetectableCase | 
   return incarnationRecord(configuration, id) ? undefined : UndetectableCase.NeverRan;
 }
 
+/**
+ * Returns whether a history looks as if wiped members of a copy had restored its file again. The
+ * copy was forced from the same restore before that had a number, so it cannot name its original.
+ */
+export function isLikeRepeatedRestore(own: History, copy: History): boolean {
+  const isSameRestore = own.origin === 'restored' && own.clusterId === copy.clusterId;
+  const hasGrown = copy.newest.configuration.voters.length > 1;
+  return copy.isCopy && copy.isForcedUnrecorded && isSameRestore && hasGrown;
+}
+
 /** Returns whether nothing shows that a source's history, or its branch, is the later one. */
 export function isUnordered(
   source: Source,
