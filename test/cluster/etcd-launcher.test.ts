@@ -145,7 +145,8 @@ t.test("etcd's API shows a new voter as a voter while it awaits promotion", asyn
   const shown = (listed as (typeof voter)[]).flatMap(({ ID, isLearner }) => (isLearner ? ID : []));
   t.strictSame(shown, [learner.ID]);
   const own = await (await fetch(`${urlOf(first.client)}/ui/member`)).json();
-  t.strictSame(own, { learners: [voter.ID, learner.ID] }, 'the web UI shows the learner phase');
+  const phases = { learners: [voter.ID, learner.ID], joining: [voter.ID], leaving: [] };
+  t.strictSame(own, phases, 'the web UI shows the learner phase');
 
   // A future voter that is offline delays the promotion of the other.
   const [absent] = await choosePlaces(['d']);
