@@ -200,3 +200,14 @@ export type MemoryBudget = {
  * Scales with memory.
  */
 export const READS_BUFFERED_BYTES_MAX: number = 128 * MIB;
+
+/**
+ * Maximum sizes of young generations in bytes, counting both semi-spaces. A gateway holds more for
+ * each request in flight: with half the size, 1,000 readers lose a tenth of their rate.
+ */
+export const YOUNG_BYTES_MAX = { main: 4 * MIB, worker: 8 * MIB } as const;
+
+/** Limits a worker's young generation. V8 counts a third semi-space, for large objects. */
+export const WORKER_LIMITS: { readonly maxYoungGenerationSizeMb: number } = {
+  maxYoungGenerationSizeMb: (1.5 * YOUNG_BYTES_MAX.worker) / MIB,
+};

@@ -16,6 +16,7 @@ import {
   type ReadChanges,
 } from '../../../include/backup.ts';
 import type { Log } from '../../../include/log.ts';
+import { WORKER_LIMITS } from '../../../include/memory.ts';
 import type { MetricFamily } from '../../../include/metrics.ts';
 import { Role } from '../../../include/node.ts';
 import { reasonOf } from '../../backup/target/target.ts';
@@ -25,7 +26,6 @@ import { startThread } from '../../base/thread.ts';
 import { ChangeFeed } from '../../node/change-feed.ts';
 import type { Node } from '../../node/node.ts';
 import { TIMELINE_NAME } from '../../node/start/standing-files.ts';
-import { WORKER_LIMITS } from '../threads/v8-tuning.ts';
 import type { BackupWorkerData, FromBackupThread, SourceCall, ToBackupThread } from './messages.ts';
 import { backupFamilies } from './metrics.ts';
 import { createNodeSource } from './node-source.ts';

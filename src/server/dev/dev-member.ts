@@ -5,6 +5,7 @@
  */
 
 import type { Worker } from 'node:worker_threads';
+import { WORKER_LIMITS } from '../../../include/memory.ts';
 import { ServerExitCode } from '../../../include/server.ts';
 import { messageLine } from '../../base/printable.ts';
 import { startThread } from '../../base/thread.ts';
@@ -13,7 +14,6 @@ import { openServerLog } from '../log/log.ts';
 import type { ConnectToNode } from '../threads/frontend-supervisor.ts';
 import { createFrontends, generateSecret } from '../threads/frontends.ts';
 import { StopMessage } from '../threads/messages.ts';
-import { WORKER_LIMITS } from '../threads/v8-tuning.ts';
 import type { FaultTarget } from './dev-faults.ts';
 import type { DevConfig, NodeThreadMessage, NodeWorkerData } from './dev-messages.ts';
 

@@ -3,6 +3,7 @@
 import { randomBytes } from 'node:crypto';
 import type { AccessRules } from '../../../include/gateway.ts';
 import type { Log } from '../../../include/log.ts';
+import { WORKER_LIMITS } from '../../../include/memory.ts';
 import type { NodeId } from '../../../include/node.ts';
 import type { ServerAddresses, ServerConfig, ServerUrl } from '../../../include/server.ts';
 import { formatLocation } from '../../backup/target/location.ts';
@@ -13,7 +14,6 @@ import type { StateVersionMemory } from '../../rpc/connections/state-version.ts'
 import { distinctUrls, formatUrls, ownEndpoint } from '../urls.ts';
 import type { ConnectToNode, FrontendThread } from './frontend-supervisor.ts';
 import type { FrontendData, StartWorker } from './messages.ts';
-import { WORKER_LIMITS } from './v8-tuning.ts';
 
 const ENTRY_POINTS = {
   dns: new URL('./dns-thread.ts', import.meta.url),

@@ -20,6 +20,7 @@
 import { constants, PerformanceObserver } from 'node:perf_hooks';
 import { setFlagsFromString } from 'node:v8';
 import type { Limits } from '../../../include/limits.ts';
+import { YOUNG_BYTES_MAX } from '../../../include/memory.ts';
 import { createBallastSizer } from '../../base/ballast.ts';
 import { type Clock, createSystemClock } from '../../base/clock.ts';
 import { mappableBytes } from '../../base/mappable-bytes.ts';
@@ -41,12 +42,6 @@ const GROWTH_PERCENT = 15;
 const SMALL_MEMORY_BYTES = 512 * MIB;
 
 /**
- * Maximum sizes of young generations in bytes, counting both semi-spaces. A gateway holds more for
- * each request in flight: with half the size, 1,000 readers lose a tenth of their rate.
- */
-export const YOUNG_BYTES_MAX = { main: 4 * MIB, worker: 8 * MIB } as const;
-
-/**
  * Flags that Node.js must be started with. V8 gets one helper thread instead of four, because the
  * allocator keeps several megabytes for each thread that has compiled code.
  */
@@ -54,11 +49,6 @@ export const NODE_FLAGS: readonly string[] = [
   `--max-semi-space-size=${YOUNG_BYTES_MAX.main / 2 / MIB}`,
   '--v8-pool-size=1',
 ];
-
-/** Limits a worker's young generation. V8 counts a third semi-space, for large objects. */
-export const WORKER_LIMITS: { readonly maxYoungGenerationSizeMb: number } = {
-  maxYoungGenerationSizeMb: (1.5 * YOUNG_BYTES_MAX.worker) / MIB,
-};
 
 /**
  * Returns the flags that a running server sets. V8 prints an error for a flag that it does not

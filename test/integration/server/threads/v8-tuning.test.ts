@@ -5,13 +5,8 @@ import { once } from 'node:events';
 import { cachedDataVersionTag, setFlagsFromString } from 'node:v8';
 import { Worker, type WorkerOptions } from 'node:worker_threads';
 import t from 'tap';
-import {
-  Ballast,
-  runtimeFlags,
-  tuneV8,
-  WORKER_LIMITS,
-  YOUNG_BYTES_MAX,
-} from '../../../../src/server/threads/v8-tuning.ts';
+import { WORKER_LIMITS, YOUNG_BYTES_MAX } from '../../../../include/memory.ts';
+import { Ballast, runtimeFlags, tuneV8 } from '../../../../src/server/threads/v8-tuning.ts';
 
 const MIB = 1024 * 1024;
 
