@@ -19,6 +19,7 @@ import {
   knownOptions,
   TYPES,
 } from '../requests/argument-checks.ts';
+import { checkEndpointList } from '../routing/endpoint.ts';
 
 const { array, boolean, number, object, string } = TYPES;
 
@@ -112,7 +113,9 @@ export function resolveOptions(options: GivenOptions, variables: Variables): Cli
 
 function listOf(endpoints: Endpoints): readonly string[] {
   if (typeof endpoints !== 'string') return endpoints;
-  return endpoints.split(',').filter((endpoint) => endpoint.trim() !== '');
+  return checkEndpointList(endpoints)
+    .split(',')
+    .filter((endpoint) => endpoint.trim() !== '');
 }
 
 function readConnection(variables: Variables): Partial<Record<keyof ClientOptions, unknown>> {

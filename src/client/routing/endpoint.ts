@@ -42,6 +42,18 @@ export function parseEndpoint(text: string): Endpoint {
   return { host, port, name: formatEndpoint(host, port) };
 }
 
+/**
+ * Returns a comma-separated list of endpoints or URLs unchanged, unless a comma may be inside a
+ * password. An error about one item would then show a part of that password.
+ *
+ * @throws KvorumError BadEndpoint
+ */
+export function checkEndpointList(text: string): string {
+  const [, ...later] = text.split(',');
+  if (!later.some((item) => item.includes('@') && !item.includes(':/'))) return text;
+  throw badEndpoint(text, 'expected host:port, without a user or a password');
+}
+
 /** Formats `host:port`, with an IPv6 address in brackets, or `unix://PATH` for a Unix socket. */
 export function formatEndpoint(host: string, port: number): string {
   return remoteName(host, port);

@@ -8,6 +8,7 @@
 import type { ArgumentsCamelCase, InferredOptionTypes } from 'yargs';
 import { TXN_OPS_MAX } from '../../../include/kvstore.ts';
 import { textToBytes } from '../../base/byte-text.ts';
+import { checkEndpointList } from '../../client/routing/endpoint.ts';
 import type { FileSettings } from '../../tls/server-side.ts';
 import type { ExtraKeys } from '../../transfer/extra-keys.ts';
 import { Mirror } from '../../transfer/mirror.ts';
@@ -107,7 +108,7 @@ export const command: Command = defineCommand({
       destination: openClient(
         context,
         destinationSettings,
-        given.split(','),
+        checkEndpointList(given).split(','),
         true,
         DESTINATION_FILES,
       ),

@@ -5,6 +5,8 @@
 
 import type { Discovery, RegistryConfig } from '../../../include/server.ts';
 import { parseGoDuration } from '../../base/go-duration.ts';
+import { hideUserInfo } from '../../base/url-credentials.ts';
+import { checkEndpointList } from '../../client/routing/endpoint.ts';
 import { formatUrl } from '../../server/urls.ts';
 import { parseBoolean } from '../line/flag-values.ts';
 import type { InitialFlags } from './initial-cluster.ts';
@@ -65,13 +67,15 @@ function readV3Registry(option: Option, token: string): RegistryConfig {
   };
   const isPlain = parseBoolean(option('discovery-insecure-transport'));
   const isSecure = !isPlain || Object.values(files).some((each) => each !== '' && each !== false);
-  const origins = option('discovery-endpoints')
+  const origins = checkEndpointList(option('discovery-endpoints'))
     .split(',')
     .map((each) => each.trim().replace(/\/$/, ''))
     .map((each) => (/^https?:/.test(each) ? each : `http${isSecure ? 's' : ''}://${each}`));
   const invalid = origins.find((each) => !URL.canParse(each));
   if (invalid !== undefined)
-    throw invalidFlagsError(`--discovery-endpoints has "${invalid}": expected host:port`);
+    throw invalidFlagsError(
+      `--discovery-endpoints has "${hideUserInfo(invalid)}": expected host:port`,
+    );
   const waits = ['discovery-dial-timeout', 'discovery-request-timeout'];
   const timeoutMs = waits.reduce((sum, name) => sum + parseGoDuration(option(name)), 0);
   return { protocol: 'v3', token, origins, files, login: readLogin(option), timeoutMs };

@@ -10,7 +10,7 @@ import { createServer, type Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { type Clock, createSystemClock } from '../../base/clock.ts';
 import { parseGoDuration } from '../../base/go-duration.ts';
-import { type Endpoint, parseEndpoint } from '../../client/routing/endpoint.ts';
+import { checkEndpointList, type Endpoint, parseEndpoint } from '../../client/routing/endpoint.ts';
 import { listen as openPort } from '../../gateway/connections/listen.ts';
 import { openTcp } from '../../rpc/connections/dial.ts';
 import type { CommandContext } from '../line/context.ts';
@@ -59,7 +59,7 @@ export function readTcpGateway(args: readonly string[]): TcpGatewayPlan {
     throw startupError(`"${rest}" is not a flag of kvorum etcd gateway start`);
   const option = (name: string): string => given.get(name) ?? FLAGS.get(name)!.initial;
   return {
-    remotes: option('endpoints').split(',').map(parseEndpoint),
+    remotes: checkEndpointList(option('endpoints')).split(',').map(parseEndpoint),
     listen: parseEndpoint(option('listen-addr')),
     retryMs: parseGoDuration(option('retry-delay')),
     ...(parseBoolean(option('check-config')) && { isCheckOnly: true }),

@@ -6,6 +6,8 @@
 import { isIP } from 'node:net';
 import { MEMBER_NAME_BYTES_MAX } from '../../../include/node.ts';
 import type { ServerUrl } from '../../../include/server.ts';
+import { hideUserInfo } from '../../base/url-credentials.ts';
+import { checkEndpointList } from '../../client/routing/endpoint.ts';
 import { isAddress } from '../../node/peers/nodes-conf.ts';
 import { unixAddress } from '../../rpc/connections/unix-path.ts';
 import { formatUrl, secureIf } from '../../server/urls.ts';
@@ -24,7 +26,9 @@ export function readUrls(flag: string, text: string): [ServerUrl, ...ServerUrl[]
 }
 
 function splitUrls(flag: string, text: string): string[] {
-  const urls = text.split(',').filter((url) => url !== '');
+  const urls = checkEndpointList(text)
+    .split(',')
+    .filter((url) => url !== '');
   if (urls.length === 0) throw invalidFlagsError(`--${flag} is empty: expected http://host:port`);
   return urls.map((url) => url.trim());
 }
@@ -56,11 +60,12 @@ function readSocketUrl(url: string): ServerUrl | undefined {
 /** Parses `name=url,name=url`. A name is repeated for each of its URLs. @throws CommandError */
 export function readInitialCluster(text: string): InitialMember[] {
   const members = new Map<string, ServerUrl[]>();
-  for (const word of text.split(',').filter((each) => each.trim() !== '')) {
+  for (const word of checkEndpointList(text)
+    .split(',')
+    .filter((each) => each.trim() !== '')) {
     const at = word.indexOf('=');
     const name = word.slice(0, at).trim();
-    if (at < 1)
-      throw invalidFlagsError(`--initial-cluster has "${word}": expected NAME=http://host:port`);
+    if (at < 1) throw badUrlError('initial-cluster', word, 'NAME=http://host:port');
     if (Buffer.byteLength(name) > MEMBER_NAME_BYTES_MAX) {
       throw invalidFlagsError(
         `the name ${name.slice(0, 20)}… has more than ${MEMBER_NAME_BYTES_MAX} bytes`,
@@ -77,16 +82,18 @@ export function readInitialCluster(text: string): InitialMember[] {
 function readUrl(flag: string, text: string, portMin: number): ServerUrl {
   const url = URL.canParse(text) ? new URL(text) : undefined;
   const port = /:(\d{1,5})\/?$/.exec(text)?.[1];
-  if (url === undefined || port === undefined) {
-    throw invalidFlagsError(`--${flag} has "${text}": expected http://host:port`);
-  }
+  if (url === undefined || port === undefined) throw badUrlError(flag, text);
   const host = url.hostname.replace(/^\[(.*)\]$/, '$1');
   const isSecure = url.protocol === 'https:';
   const isBare = (isSecure || url.protocol === 'http:') && url.pathname === '/' && !url.search;
   if (isBare && isAddress(host) && Number(port) >= portMin) {
     return { host, port: Number(port), ...secureIf(isSecure) };
   }
-  throw invalidFlagsError(`--${flag} has "${text}": expected http://host:port`);
+  throw badUrlError(flag, text);
+}
+
+function badUrlError(flag: string, text: string, expected = 'http://host:port'): Error {
+  return invalidFlagsError(`--${flag} has "${hideUserInfo(text)}": expected ${expected}`);
 }
 
 /** Builds an invalid-flags error with etcd's wording. */

@@ -10,6 +10,7 @@ import { REQUEST_TIMEOUT_MS } from '../../../include/rpc.ts';
 import type { TlsClientSettings } from '../../../include/tls.ts';
 import { parseGoBoolean } from '../../base/go-boolean.ts';
 import { splitList } from '../../base/quantities.ts';
+import { checkEndpointList } from '../../client/routing/endpoint.ts';
 import { CommandError, ExitCode } from './errors.ts';
 import { byteSizeFlag, ownFlag, TAKES, timeoutFlag } from './flag-values.ts';
 import { readTls, TLS_FLAGS } from './tls-flags.ts';
@@ -232,7 +233,7 @@ export function loginVariables(login: Login | undefined): Readonly<Record<string
 }
 
 function readEndpoints(text: string): string[] {
-  const endpoints = splitList(text);
+  const endpoints = splitList(checkEndpointList(text));
   if (endpoints.length === 0) {
     throw new CommandError(ExitCode.BadConnection, 'no endpoints are given: set --endpoints');
   }

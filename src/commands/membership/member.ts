@@ -11,7 +11,7 @@ import { KvorumError } from '../../../include/rpc.ts';
 import { parseCount } from '../../base/quantities.ts';
 import { checkReconfiguration } from '../../client/operations/strict-reconfiguration.ts';
 import { surveyMembers } from '../../client/operations/survey.ts';
-import { parseEndpoint } from '../../client/routing/endpoint.ts';
+import { checkEndpointList, parseEndpoint } from '../../client/routing/endpoint.ts';
 import { parseMemberUrl } from '../../model/member-urls.ts';
 import {
   hasPlacement,
@@ -346,7 +346,8 @@ function newMember(url: string, isLearner: boolean): NewMember {
 
 /** Parses comma-separated peer URLs, or one `host:port`. @throws KvorumError BadEndpoint */
 function parsePeerUrl(text: string): Pick<NewMember, 'address' | 'port' | 'peerUrls'> {
-  const peerUrls = [...new Set(text.split(',').map((url) => url.trim()))];
+  const urls = checkEndpointList(text).split(',');
+  const peerUrls = [...new Set(urls.map((url) => url.trim()))];
   const { host: address, port } = peerUrls.map(parseEndpoint)[0]!;
   const isBare = peerUrls.length === 1 && parseMemberUrl(text.trim()) === undefined;
   return isBare ? { address, port } : { address, port, peerUrls };

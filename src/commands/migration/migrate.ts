@@ -8,6 +8,7 @@ import { ErrorCode } from '../../../include/rpc.ts';
 import { createSystemClock } from '../../base/clock.ts';
 import { hasCode } from '../../base/errors.ts';
 import { shellLine } from '../../base/shell-word.ts';
+import { hideUserInfo } from '../../base/url-credentials.ts';
 import { inOneHistory } from '../../client/operations/one-history.ts';
 import { cannotFollow, MigrationError, WAY_BACK } from '../../migration/errors.ts';
 import type { EtcdOptions } from '../../migration/etcd-channel.ts';
@@ -252,11 +253,10 @@ async function readEtcdOptions(
     .map((each) => (/^https?:\/\//.test(each) ? each : `${scheme}://${each}`));
   const isSecure = origins.some((origin) => origin.startsWith('https:'));
   const isBad = (origin: string): boolean =>
-    !URL.canParse(origin) || origin.startsWith('https:') !== isSecure;
+    !URL.canParse(origin) || origin.includes('@') || origin.startsWith('https:') !== isSecure;
   if (origins.length === 0 || origins.some(isBad)) {
-    rejectArguments(
-      `"${endpoints}": expected host:port endpoints, either all with TLS or all without`,
-    );
+    const expected = 'host:port endpoints, either all with TLS or all without';
+    rejectArguments(`"${hideUserInfo(endpoints)}": expected ${expected}`);
   }
   const { tlsFilesOf } = await import('../../migration/etcd-channel.ts');
   return {

@@ -13,7 +13,7 @@ import {
   parseTimeIn,
   splitList,
 } from '../../base/quantities.ts';
-import { formatEndpoint, parseEndpoint } from '../../client/routing/endpoint.ts';
+import { checkEndpointList, formatEndpoint, parseEndpoint } from '../../client/routing/endpoint.ts';
 import { isZone, ZONE_FORM } from '../../model/placement.ts';
 import { formatUrl, secureIf } from '../urls.ts';
 
@@ -130,6 +130,15 @@ export function listOf<T>(item: SettingType<T>, expected: string): SettingType<r
     },
     format: (items) => items.map((each) => item.format(each)).join(','),
   };
+}
+
+/** A list whose items are endpoints or URLs. */
+export function endpointListOf<T>(
+  item: SettingType<T>,
+  expected: string,
+): SettingType<readonly T[]> {
+  const list = listOf(item, expected);
+  return { ...list, parse: (given) => list.parse(checkEndpointList(given)) };
 }
 
 /** `host:port`. A scheme in front of it is ignored. */

@@ -56,6 +56,7 @@ import {
   choice,
   duration,
   ETCD_RELEASE,
+  endpointListOf,
   FILE,
   integer,
   LISTEN_URL,
@@ -202,7 +203,7 @@ const MEMBER_SETTINGS = inGroup(SettingGroup.Member, {
 
 const BOOTSTRAP_SETTINGS = inGroup(SettingGroup.Bootstrap, {
   join: {
-    type: listOf(text('host:port'), 'a list of host:port'),
+    type: endpointListOf(text('host:port'), 'a list of host:port'),
     isServeOnly: true,
     description: 'Addresses of members of a running cluster to join, instead of using a nodes.conf',
   },
@@ -750,7 +751,7 @@ const MONITORING_SETTINGS = inGroup(SettingGroup.Monitoring, {
     description: 'Count a log entry as slow if applying it takes at least this long',
   },
   'listen-metrics-urls': {
-    type: listOf(LISTEN_URL, 'a list of http://host:port or https://host:port'),
+    type: endpointListOf(LISTEN_URL, 'a list of http://host:port or https://host:port'),
     description: 'Additional URLs (http://host:port) that serve only metrics and health checks',
   },
   'metrics-limit-labels': {
