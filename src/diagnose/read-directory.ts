@@ -112,12 +112,11 @@ async function guarded(location: string, read: () => Promise<Source>): Promise<F
 
 async function readOwn(home: Home): Promise<Source> {
   const { dataDir, nodeDir } = home;
-  const walDir = linkedWalDir(nodeDir);
   const blank: Source = {
     ...BLANK_SOURCE,
     kind: 'directory',
     location: dataDir,
-    home: { ...home, ...(walDir && { walDir }) },
+    home: withWalDir(home, nodeDir),
   };
   if (isMovingWal(nodeDir)) {
     throw new Error('a move of its WAL was interrupted: start the member to complete it');
@@ -140,9 +139,14 @@ function readCopy(path: string, home: Home): Promise<Findings> {
   return guarded(path, () => {
     const { nodeDir } = homeAt(path);
     checkWalLink(nodeDir);
-    const walDir = linkedWalDir(nodeDir) ?? linkedWalDir(home.nodeDir);
-    return readNodeDir(nodeDir, { ...blank, home: { ...home, ...(walDir && { walDir }) } });
+    return readNodeDir(nodeDir, { ...blank, home: withWalDir(home, nodeDir) });
   });
+}
+
+/** Adds the `--wal-dir` that the data in `nodeDir` links to, or else the member's current data. */
+function withWalDir(home: Home, nodeDir: string): Home {
+  const walDir = linkedWalDir(nodeDir) ?? linkedWalDir(home.nodeDir);
+  return walDir === undefined ? home : { ...home, walDir };
 }
 
 async function readNodeDir(nodeDir: string, blank: Source): Promise<Source> {
