@@ -61,7 +61,11 @@ const EVENTS = {
 
 type Way = {
   /** Prepares the survivor's directory. Returns the flags of its start. */
-  readonly prepare: (site: LostSite, amount: readonly string[]) => Promise<readonly string[]>;
+  readonly prepare: (
+    site: LostSite,
+    amount: readonly string[],
+    t: Test,
+  ) => Promise<readonly string[]>;
   /** False if none of its commands takes an amount. */
   readonly takesAmount?: false;
   /** The events after which its data exists, if not all. */
@@ -127,6 +131,16 @@ const WAYS: Readonly<Record<string, Way>> = {
     },
     unprotected: { why: 'no operator has declared them lost, so they prevail', givesWay: true },
   },
+  'a force of an automatic restore that awaits its members': {
+    prepare: async (site, amount, t) => {
+      site.replace('backups', 'older-backups');
+      const flags = ['--backup-target=backups', '--backup-auto-restore'];
+      const waiting = site.start(t, SURVIVOR, flags, [...OTHERS, SURVIVOR]);
+      await waiting.logged('gateway started');
+      await waiting.stop('SIGTERM');
+      return [FORCE, ...amount];
+    },
+  },
   'a restore of a file from before the event': {
     ...restoreBy('snapshot restore earlier.db'),
     after: ['a force', 'a restore', 'a migration'],
@@ -183,7 +197,7 @@ async function acceptsWrite(member: NodeProcess, url: string): Promise<boolean> 
 
 async function checkCell(t: Test, site: LostSite, seen: Seen, way: Way, amount: readonly string[]) {
   site.replace(OWN);
-  const survivor = site.start(t, SURVIVOR, await way.prepare(site, amount));
+  const survivor = site.start(t, SURVIVOR, await way.prepare(site, amount, t));
   await survivor.logged('gateway started');
   const client = site.client(t, SURVIVOR);
   const { kvs, revision } = await client.range('k');
@@ -212,6 +226,28 @@ async function checkCell(t: Test, site: LostSite, seen: Seen, way: Way, amount: 
 }
 
 t.jobs = 2;
+t.test('after a restore beyond the clock, only an amount keeps revisions rising', async (t) => {
+  // A fast clock has the same effect. The file is all that the second restore reads, and it is the
+  // same whether or not the first has happened, so no default can protect this cell.
+  const site = await LostSite.create(t);
+  await runOnce(t, site, () => site.ask('snapshot', 'save', 'earlier.db'));
+  const restore = async (amount?: number, earlier?: Seen): Promise<Seen> => {
+    const flags = amount === undefined ? [] : [`--bump-revision=${amount}`, '--mark-compacted'];
+    site.replace('m0');
+    await site.run('snapshot', 'restore', 'earlier.db', ...site.memberFlags(0), ...flags);
+    const member = site.start(t, 0);
+    const client = site.client(t, 0);
+    const seen = await writeAndLock(client, 'new');
+    if (earlier) t.equal(await resumeWatch(client, earlier.revision), 'ended', 'an old watch ends');
+    await client.close();
+    await member.stop('SIGTERM');
+    return seen;
+  };
+  const ahead = await restore(4e14);
+  t.ok((await restore(undefined, ahead)).token < ahead.token, 'by default, the token falls');
+  t.ok((await restore(ahead.revision, ahead)).token > ahead.token, 'with an amount, it rises');
+});
+
 for (const [event, happen] of Object.entries(EVENTS)) {
   t.test(`after ${event}`, async (t) => {
     const site = await LostSite.create(t);

@@ -151,9 +151,10 @@ export class Standing {
     return this.#options.directory.ancestors();
   }
 
-  /** Whether `--backup-auto-restore` has restored this member's data. */
+  /** Whether `--backup-auto-restore` has restored this member's data, and no force has followed. */
   get isAutoRestored(): boolean {
-    return this.#options.directory.isAutoRestored();
+    const { directory } = this.#options;
+    return directory.isAutoRestored() && !directory.isManual();
   }
 
   /**

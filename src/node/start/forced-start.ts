@@ -211,8 +211,9 @@ function beginHistory(
     // A force that is repeated after a crash must not record its ancestor twice.
     const earlier = directory.ancestors().filter(({ history }) => history !== old.cluster);
     directory.saveAncestors([...earlier, { history: old.cluster, index }].slice(-ANCESTORS_MAX));
-    directory.saveManual(true);
   }
+  // An automatic restore that has never had a leader has an ancestor too, and now succeeds it.
+  if (directory.ancestors().length > 0) directory.saveManual(true);
   directory.saveIncarnation({ incarnation, isRejoining: false, isUpgraded: own.isUpgraded });
   // Last, so that a crash cannot leave the old incarnation free to vote in the old history.
   directory.saveConflict(undefined);
