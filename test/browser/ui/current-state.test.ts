@@ -170,12 +170,14 @@ await t.test('three members', async (t) => {
 
   await t.test('the events name a paused member, and not those that it missed', async (t) => {
     const paused = cluster.node(follower);
-    const isOffline = (peer: number) => (line) =>
-      line.event === 'peer offline' && line.peer === peer;
+    const about = (event: string, peer: number) => (line) =>
+      line.event === event && line.peer === peer;
     paused.kill('SIGSTOP');
-    for (const id of [leader, other]) await cluster.node(id).waitFor(isOffline(follower));
+    // At `peer offline`, the others may not yet have closed the connections that it had dialled.
+    const isMissed = about('peer cannot be reached', follower);
+    for (const id of [leader, other]) await cluster.node(id).waitFor(isMissed);
     paused.kill('SIGCONT');
-    for (const id of [leader, other]) await paused.waitFor(isOffline(id));
+    for (const id of [leader, other]) await paused.waitFor(about('peer offline', id));
     const page = await open(t, '');
     await page.getByText('The cluster is healthy.').waitFor();
     await page.getByText(`node-${follower} is back online.`).waitFor();
