@@ -239,7 +239,7 @@ export type AuthRequest =
 /** The result of an auth change: the store's revision, which the change does not advance. */
 export type AuthResult = { readonly revision: number };
 
-// ---- queries: any member serves them from its own state ----
+// ---- queries: any member serves them, linearizably, so they need a quorum ----
 
 /** The kind of an auth query. The values are used on the wire. */
 export const AuthQueryKind = {

@@ -84,7 +84,9 @@ export const REQUEST_KINDS: Readonly<Record<RequestKind, string>> = {
   probe: 'The serializable read of a health check',
   local: 'The serializable list of members, and cancelling an open watch',
   watch: 'New watches and v2 waits, and the list of leases',
-  query: "A watch's progress, users, roles and sessions",
+  query:
+    "A watch's progress, sessions, users and roles. Queries of users and roles also need a " +
+    'quorum, as linearizable reads do',
   maintenance: 'Snapshots, hashes, defragmentation, and listing or blocking clients',
   control:
     'Member changes, leadership transfers, and password logins for a token or an etcd client',

@@ -73,7 +73,10 @@ const queryLocalAuth: Handler<AuthQueryRequest> = answer(({ store }, { body }, {
   store.auth.runQuery(principal, body),
 );
 
-/** Answers linearizably. A gateway gets the local state, which it also needs without a quorum. */
+/**
+ * Answers linearizably. A gateway gets the local state, because its check for root must work
+ * without a quorum (gateway/v3/check-root.ts). It precedes its other queries with a read.
+ */
 const queryAuth: Handler<AuthQueryRequest> = (client, responder, id, request) => {
   if (client.responder.isGateway) return queryLocalAuth(client, responder, id, request);
   const { whenCurrent, store } = client.member;
