@@ -158,7 +158,7 @@ export function createClient(
       return downloadSnapshot(from, onChunk, callOptions);
     },
     ...memberRequests(send),
-    ...authRequests(send, lifetime),
+    ...authRequests(send),
   };
 }
 

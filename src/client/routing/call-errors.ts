@@ -47,7 +47,7 @@ export function deadlineError(
 export function unpreparedError(): KvorumError {
   const reason =
     'context deadline exceeded: an earlier write of this client is still waiting for its codec, ' +
-    'its schema, a password hash or the read of a value that it compares; it did not take effect';
+    'its schema or the read of a value that it compares; it did not take effect';
   return new KvorumError(ErrorCode.DeadlineExceeded, reason);
 }
 
