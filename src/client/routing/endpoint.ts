@@ -50,7 +50,8 @@ export function parseEndpoint(text: string): Endpoint {
  */
 export function checkEndpointList(text: string): string {
   const [, ...later] = text.split(',');
-  if (!later.some((item) => item.includes('@') && !item.includes(':/'))) return text;
+  const isUrl = (item: string): boolean => /(^|=)\s*(https?|unixs?):\//i.test(item);
+  if (later.every((item) => !item.includes('@') || isUrl(item))) return text;
   throw badEndpoint(text, 'expected host:port, without a user or a password');
 }
 

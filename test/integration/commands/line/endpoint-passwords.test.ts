@@ -22,7 +22,9 @@ const LINES = [
 ];
 
 /** The port makes each invalid, also where a URL may have a password. */
-const URLS = ['hun,ter', 'hun,ter,hun', 'hunter'].map((text) => `https://ann:${text}@127.0.0.1:x`);
+const URLS = ['hun,ter', 'hun,ter,hun', 'hun,a:/ter', 'hunter'].map(
+  (text) => `https://ann:${text}@127.0.0.1:x`,
+);
 
 for (const line of LINES) {
   t.test(`${line} hides the password`, async (t) => {
