@@ -50,6 +50,7 @@ import type {
   SessionOpenRequest,
   SessionOpenResult,
 } from './session.ts';
+import type { Ancestor } from './standing.ts';
 import type { StoreCorruption } from './store-corruption.ts';
 import type { UsagePage, UsageRequest } from './usage.ts';
 import type { V2Result, V2Tree } from './v2.ts';
@@ -191,6 +192,12 @@ export type SnapshotReader = {
   readonly rewind: () => void;
   /** Releases the snapshot, whether or not it was read to the end. */
   readonly close: () => void;
+};
+
+/** What a backup records of its member, besides the store. */
+export type BackupOrigin = {
+  /** The histories from which the member's own was forced or restored, oldest first. */
+  readonly ancestors: readonly Ancestor[];
 };
 
 /** A summary of a snapshot's contents. */
@@ -507,12 +514,12 @@ export type Store = {
    * Flushes, then opens a view of the whole store to be sent to another member.
    * @param waitFor delays the view: it is taken at a moment when this returns undefined
    * @param omitsIndexes for a conversion to another format. No store can import the result
-   * @param omitsSecret for a backup, which must not hold the cluster secret
+   * @param backup makes it a backup, which must not hold the cluster secret
    */
   readonly exportSnapshot: (
     waitFor?: () => Promise<void> | undefined,
     omitsIndexes?: boolean,
-    omitsSecret?: boolean,
+    backup?: BackupOrigin,
   ) => Promise<SnapshotReader>;
   /** Starts receiving a snapshot, discarding any earlier import. */
   readonly importSnapshot: () => Promise<SnapshotWriter>;

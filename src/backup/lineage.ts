@@ -60,9 +60,9 @@ export function findParent(
   const unrecorded = heads.filter(({ head }) =>
     head.directories.some((d) => directories.includes(d)),
   );
-  const recorded = ancestors
-    .filter((history) => !restoredFrom.startsWith(formatIncarnation(history)))
-    .flatMap((history) => timelinesOf(history, heads));
+  // The restored timeline stands for its history, and is nearer than all earlier ones.
+  const restored = ancestors.findIndex((each) => restoredFrom.startsWith(formatIncarnation(each)));
+  const recorded = ancestors.slice(restored + 1).flatMap((history) => timelinesOf(history, heads));
   return [...recorded, ...unrecorded].at(-1)?.id ?? restoredFrom;
 }
 

@@ -223,7 +223,7 @@ function describeGroup(group: readonly Source[], isForked: boolean): Unnamed {
 
 /**
  * Adds the histories that it has superseded, which a snapshot or a timeline may not record, and the
- * ancestors' own ancestors, which a restored directory does not record.
+ * ancestors' own ancestors, which a directory that release 0.10 has restored does not record.
  */
 function allAncestorsOf(history: Unnamed, all: readonly Unnamed[]): History['ancestors'] {
   const found = new Map(history.ancestors.toReversed().map((each) => [each.history, each]));

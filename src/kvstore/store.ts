@@ -8,6 +8,7 @@
 
 import {
   type AppliedPosition,
+  type BackupOrigin,
   type BulkLoad,
   type ByteMapSnapshot,
   FetchFor,
@@ -301,7 +302,7 @@ class OpenStore {
   async exportSnapshot(
     waitFor?: () => Promise<void> | undefined,
     omitsIndexes = false,
-    omitsSecret = false,
+    backup?: BackupOrigin,
   ): Promise<SnapshotReader> {
     for (;;) {
       const pending = this.#flushing ?? waitFor?.();
@@ -316,7 +317,7 @@ class OpenStore {
     });
     const [view] = views;
     if (view === undefined) throw this.state.map.corruption();
-    const stream = new SnapshotStream(view, omitsIndexes ? INDEX_TABLES : [], omitsSecret);
+    const stream = new SnapshotStream(view, omitsIndexes ? INDEX_TABLES : [], backup);
     this.#exports.add(stream);
     return {
       ...positionOf(view),

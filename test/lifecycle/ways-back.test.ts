@@ -3,7 +3,8 @@
  *
  * In each cell, two of three members have taken writes that the older data lacks. All stop, and the
  * third goes back alone, at its own address. No revision or token may fall, an old watch must end
- * or get every event, and the other two must accept no write when they return.
+ * or get every event, and the other two must accept no write when they return. In the last rows,
+ * the third has gone back once already, and the older data is that of its own cluster.
  */
 
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -259,6 +260,18 @@ for (const [event, happen] of Object.entries(EVENTS)) {
         const cell = amount.length === 0 ? name : `${name}, with an amount`;
         await t.test(cell, (t) => checkCell(t, site, seen, way, amount));
       }
+    }
+  });
+}
+
+for (const first of ['a force', 'kvorum snapshot restore, native format']) {
+  t.test(`after ${first} that the old machines have missed`, async (t) => {
+    const site = await LostSite.create(t);
+    const seen = await site.lose(t);
+    site.replace(OWN);
+    await site.succeed(t, await WAYS[first]!.prepare(site, [], t));
+    for (const [name, way] of Object.entries(WAYS)) {
+      if (way.after === undefined) await t.test(name, (t) => checkCell(t, site, seen, way, []));
     }
   });
 }

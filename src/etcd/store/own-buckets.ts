@@ -3,8 +3,8 @@
  * records, and etcd ignores them:
  *
  *   kvorum.meta   `cluster` -> the cluster id u64; the state record, which has the history's
- *                 identity and the format version; the cluster version, quotas, rate limits and the
- *                 times of revisions
+ *                 identity and the format version; the cluster's ancestors; the cluster version,
+ *                 quotas, rate limits and the times of revisions
  *   kvorum.auth   the status without the secret, and the roles with their deny rules and filters
  *   kvorum.v2     the V2 table with a cleared history, whose events would hold deleted values
  *
@@ -14,6 +14,7 @@
 
 import { type AppliedPosition, type BulkLoad, Table } from '../../../include/kvstore.ts';
 import { isVersionKey } from '../../kvstore/records/cluster-version.ts';
+import { LINEAGE_KEY } from '../../kvstore/records/lineage.ts';
 import { QUOTAS_KEY } from '../../kvstore/records/quotas.ts';
 import { isValidPair } from '../../kvstore/snapshots/pairs.ts';
 import {
@@ -47,7 +48,7 @@ export function ownBucketOf(table: Table, key: Buffer): string | undefined {
   if (table === Table.Auth) return isRoleKey(key) || isStatusKey(key) ? OwnBucket.Auth : undefined;
   if (table !== Table.Meta) return undefined;
   const isKept = isStateKey(key) || isVersionKey(key) || isTimeBlockKey(key);
-  return isKept || key.equals(QUOTAS_KEY) ? OwnBucket.Meta : undefined;
+  return isKept || key.equals(QUOTAS_KEY) || key.equals(LINEAGE_KEY) ? OwnBucket.Meta : undefined;
 }
 
 /** Returns whether a database holds v2 keys of kvorum, which no tool of etcd can delete. */

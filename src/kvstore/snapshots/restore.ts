@@ -20,9 +20,12 @@ import {
   StoreError,
   type StoreLocation,
 } from '../../../include/kvstore.ts';
+import type { Ancestor } from '../../../include/node.ts';
+import { withAncestor } from '../../model/ancestors.ts';
 import { inheritPlacement } from '../../model/placement.ts';
 import { saveAlarms } from '../records/alarms.ts';
 import { NO_COPY, saveCopy } from '../records/copy.ts';
+import { takeLineage } from '../records/lineage.ts';
 import { savePendingSkip } from '../records/pending-skip.ts';
 import { dropTokensAndSecret } from '../state/auth-table.ts';
 import { loadState, saveState } from '../state/store-state.ts';
@@ -30,14 +33,15 @@ import { compact } from '../writes/compaction.ts';
 import { beginCopy } from '../writes/copy.ts';
 import { deferSkip } from '../writes/skip-revisions.ts';
 import { SnapshotImport } from './import.ts';
+import { corruptSnapshotError } from './pairs.ts';
 import { hashMap } from './summary.ts';
 
 /** The applied position and the revision of a restored store. */
 export type RestoredStore = {
   readonly applied: AppliedPosition;
   readonly revision: number;
-  /** The number of the history that the snapshot was taken from, if it names one. */
-  readonly ancestor?: number;
+  /** The histories that the snapshot names: its cluster's ancestors, and then its cluster's own. */
+  readonly ancestors: readonly Ancestor[];
 };
 
 /**
@@ -78,7 +82,10 @@ export async function restoreStore(
     const map = await fill(incoming, location.path);
     const state = loadState(map, location.path);
     const { index, term, configuration } = state.applied;
-    const ancestor = configuration.incarnations?.cluster;
+    const earlier = takeLineage(map);
+    if (earlier === undefined) throw corruptSnapshotError('its list of ancestors is invalid');
+    const history = configuration.incarnations?.cluster;
+    const ancestors = history ? withAncestor(earlier, { history, index }) : earlier;
     state.applied = {
       index,
       term,
@@ -94,7 +101,7 @@ export async function restoreStore(
     else saveCopy(state, NO_COPY);
     saveState(state);
     await map.flush();
-    restored = { applied: state.applied, revision: state.revision, ...(ancestor && { ancestor }) };
+    restored = { applied: state.applied, revision: state.revision, ancestors };
   } finally {
     await incoming.close();
   }

@@ -9,6 +9,7 @@
 
 import { crc32 } from 'node:zlib';
 import {
+  type BackupOrigin,
   type ByteMapSnapshot,
   type PassPosition,
   type PassProgress,
@@ -21,6 +22,7 @@ import { ALL_PAIRS } from '../map/pair-cursor.ts';
 import { progressOf } from '../map/pass-progress.ts';
 import { isDowngradePair } from '../records/cluster-version.ts';
 import { writeCounter } from '../records/key.ts';
+import { encodeLineage, LINEAGE_KEY } from '../records/lineage.ts';
 import { withoutSecret } from '../state/auth-table.ts';
 
 /** Size of a pair's header without LONG_KEY. */
@@ -49,11 +51,15 @@ export const SNAPSHOT_TABLES: readonly Table[] = Object.values(Table).filter(
 /** The tables that only lead to revisions. A conversion to another format does not need them. */
 export const INDEX_TABLES: readonly Table[] = [Table.Keys, Table.Tombstones, Table.LeaseKeys];
 
+/** Writes a pair, and returns whether the chunk has space for more. */
+type WritePair = (key: Buffer, value: Buffer) => boolean;
+
 /** Encodes a map snapshot into chunks, on demand. */
 export class SnapshotStream {
   readonly #view: ByteMapSnapshot;
   readonly #omitted: readonly Table[];
   readonly #omitsSecret: boolean;
+  readonly #lineage: Buffer | undefined;
   #table = 0;
   /** The key at which the scan of the current table resumes. */
   #from = ALL_PAIRS.from;
@@ -66,12 +72,13 @@ export class SnapshotStream {
 
   /**
    * @param omitted tables that are sent as empty
-   * @param omitsSecret for a backup, whose reader must not gain access to the running cluster
+   * @param backup set for a backup, whose reader must not gain access to the running cluster
    */
-  constructor(view: ByteMapSnapshot, omitted: readonly Table[] = [], omitsSecret = false) {
+  constructor(view: ByteMapSnapshot, omitted: readonly Table[] = [], backup?: BackupOrigin) {
     this.#view = view;
     this.#omitted = omitted;
-    this.#omitsSecret = omitsSecret;
+    this.#omitsSecret = backup !== undefined;
+    this.#lineage = backup?.ancestors.length ? encodeLineage(backup.ancestors) : undefined;
   }
 
   /**
@@ -139,8 +146,7 @@ export class SnapshotStream {
     const bounds = { from: this.#from, to: undefined, reverse: false };
     let isTableEnd = true;
     const dropsSecret = this.#omitsSecret && this.#tableNow() === Table.Auth;
-    this.#view.scan(this.#tableNow(), bounds, (key, stored) => {
-      if (isDowngradePair(this.#tableNow(), key)) return true;
+    const write = (key: Buffer, stored: Buffer): boolean => {
       const value = dropsSecret ? withoutSecret(key, stored) : stored;
       this.#pairCount += 1;
       const pairBytes = headerBytes(key) + key.length + value.length;
@@ -155,13 +161,28 @@ export class SnapshotStream {
       this.#from = keyAfter(key);
       isTableEnd = false;
       return false;
-    });
+    };
+    const visit = this.#tableNow() === Table.Meta ? this.#metaVisitor(write) : write;
+    this.#view.scan(this.#tableNow(), bounds, visit);
     if (isTableEnd) {
       do this.#table += 1;
       while (this.#omitted.includes(this.#tableNow()));
       this.#from = ALL_PAIRS.from;
     }
     return used;
+  }
+
+  /** Returns a visitor that omits the downgrade marker, and inserts a backup's lineage in order. */
+  #metaVisitor(write: WritePair): WritePair {
+    let lineage = this.#from.compare(LINEAGE_KEY) <= 0 ? this.#lineage : undefined;
+    return (key, value) => {
+      if (lineage !== undefined && key.compare(LINEAGE_KEY) > 0) {
+        if (!write(LINEAGE_KEY, lineage)) return false;
+        lineage = undefined;
+      }
+      // A restore by release 0.10 leaves its file's lineage in the store.
+      return isDowngradePair(Table.Meta, key) || key.equals(LINEAGE_KEY) || write(key, value);
+    };
   }
 
   #tableNow(): Table {

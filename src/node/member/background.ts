@@ -1,3 +1,4 @@
+import type { BackupOrigin } from '../../../include/kvstore.ts';
 import { memoryBudget } from '../../base/memory.ts';
 import { Expiry } from '../leases/expiry.ts';
 import { Defragmenter } from '../maintenance/defragmenter.ts';
@@ -35,6 +36,7 @@ export function createBackground(
   const task = { store, clock, metrics, throttle, pressure, isOpen };
   const diskTask = { ...task, log, maintenance, space, isDiskFull, schedulePump };
   const health = new MemberMaintenance({ ...diskTask, raft, transport, proposer, flushPacer });
+  const origin = (): BackupOrigin => ({ ancestors: options.directory.ancestors() });
   const timed = { raft, store, clock, v2Clock, servedCount };
   return {
     throttle,
@@ -42,7 +44,12 @@ export function createBackground(
     fitness: health.fitness,
     expiry: new Expiry({ ...timed, proposer, reads, health, memory: memoryBudget(limits) }),
     logTrim: new LogTrim({ raft, wal, store, clock, logKept, space, limits, protocolVersion }),
-    snapshots: new SnapshotExports({ ...task, quotaBytes: maintenance.quotaBytes, onFatal }),
+    snapshots: new SnapshotExports({
+      ...task,
+      quotaBytes: maintenance.quotaBytes,
+      origin,
+      onFatal,
+    }),
     defragmenter: new Defragmenter({ ...diskTask, onFatal }),
   };
 }

@@ -8,7 +8,12 @@
  * beyond the quota, it pauses as little as possible and may be aborted (snapshot-views.ts).
  */
 
-import { type PassProgress, StoreCorruption, type TableSize } from '../../../include/kvstore.ts';
+import {
+  type BackupOrigin,
+  type PassProgress,
+  StoreCorruption,
+  type TableSize,
+} from '../../../include/kvstore.ts';
 import {
   ErrorCode,
   KvorumError,
@@ -65,6 +70,7 @@ export type SnapshotExportsOptions = PassHost & {
   readonly pressure: Pick<MemoryPressure, 'runLargeTask'>;
   readonly metrics: NodeMetrics;
   readonly quotaBytes: number;
+  readonly origin: () => BackupOrigin;
   readonly onFatal: (cause: unknown) => void;
 };
 
@@ -86,13 +92,17 @@ export class SnapshotExports {
 
   /**
    * Opens a view of the state. The store flushes first: a flush that fails is fatal here too.
-   * @param omitsSecret for a backup. Only a peer needs the cluster secret
+   * @param backup set for a backup. Only a peer needs the cluster secret
    */
-  async open(limits: ViewLimits, omitsIndexes = false, omitsSecret = false): Promise<SnapshotView> {
+  async open(
+    limits: ViewLimits,
+    omitsIndexes = false,
+    backup?: BackupOrigin,
+  ): Promise<SnapshotView> {
     const { store, isOpen, onFatal } = this.#options;
     const waitFor = (): Promise<void> | undefined => this.#awaitDeletions();
     try {
-      const reader = await store.exportSnapshot(waitFor, omitsIndexes, omitsSecret);
+      const reader = await store.exportSnapshot(waitFor, omitsIndexes, backup);
       return this.#views.add(reader, limits);
     } catch (cause) {
       if (isOpen() && !(cause instanceof StoreCorruption)) onFatal(cause);
@@ -119,7 +129,7 @@ export class SnapshotExports {
       await this.#options.pressure.runLargeTask(async () => {
         if (sink.isClosed()) return;
         if (!this.#options.isOpen()) throw storeClosed();
-        const reader = await this.open(BACKUP_LIMITS, hasPreview, true);
+        const reader = await this.open(BACKUP_LIMITS, hasPreview, this.#options.origin());
         await this.#send(reader, sink, hasPreview).finally(() => reader.close());
       });
     } finally {

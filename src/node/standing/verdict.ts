@@ -20,6 +20,7 @@
  */
 
 import {
+  type Ancestor,
   ConflictKind,
   type Evidence,
   type Incarnation,
@@ -164,10 +165,13 @@ function hasTakenMinority(own: Side, peer: Side, meeting: Meeting): boolean {
  */
 function isChosen(own: Side, peer: Side, meeting: Meeting): boolean {
   const { isRestored, isAutoRestored, isAcrossRestore } = meeting;
-  // A restore records one ancestor, and each force adds one, so a further one shows a force.
-  if (own.evidence.ancestors.length > Number(isRestored)) return true;
-  // With different cluster ids, `own` counts if an operator restored it. A single force at a new
-  // address has one ancestor and a born id too, so the test above misses it, and it counts here.
-  // With one cluster id, only descent shows a choice.
-  return isAcrossRestore ? isRestored && !isAutoRestored : descendsFrom(own, peer);
+  const last = own.evidence.ancestors.at(-1);
+  // Without a restore, only a force gives a history an ancestor.
+  if (!isRestored) return last !== undefined;
+  // A force at a new address has a born id and another cluster id too, so it counts here.
+  if (isAcrossRestore) return !isAutoRestored;
+  // With one cluster id, both have the ancestors of one restore, so a further one shows a force.
+  const isShared = ({ history, index }: Ancestor): boolean =>
+    history === last?.history && index === last.index;
+  return last !== undefined && !peer.evidence.ancestors.some(isShared);
 }

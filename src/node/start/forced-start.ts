@@ -14,7 +14,6 @@ import { join } from 'node:path';
 import { BUMP_BY_CLOCK } from '../../../include/kvstore.ts';
 import type { Log } from '../../../include/log.ts';
 import {
-  ANCESTORS_MAX,
   type ClusterConfig,
   type Configuration,
   FaultKind,
@@ -27,6 +26,7 @@ import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { Random } from '../../base/random.ts';
 import type { Store } from '../../kvstore/store.ts';
+import { withAncestor } from '../../model/ancestors.ts';
 import { remoteName } from '../../rpc/connections/remote-name.ts';
 import { nodeOf } from '../peers/nodes-conf.ts';
 import { type PeerAddress, recordOf, rosterOfNodes } from '../peers/roster.ts';
@@ -208,9 +208,7 @@ function beginHistory(
   assert(index > 0 || !own.isRejoining, 'a directory that was emptied is not forced', id);
   const incarnation = generateIncarnation(random);
   if (old !== undefined) {
-    // A force that is repeated after a crash must not record its ancestor twice.
-    const earlier = directory.ancestors().filter(({ history }) => history !== old.cluster);
-    directory.saveAncestors([...earlier, { history: old.cluster, index }].slice(-ANCESTORS_MAX));
+    directory.saveAncestors(withAncestor(directory.ancestors(), { history: old.cluster, index }));
   }
   // An automatic restore that has never had a leader has an ancestor too, and now succeeds it.
   if (directory.ancestors().length > 0) directory.saveManual(true);

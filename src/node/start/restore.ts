@@ -200,10 +200,9 @@ export async function fillDirectory(
     }
     const incarnation = generateIncarnation(machine.random);
     directory.saveIncarnation({ incarnation, isRejoining: false, isUpgraded: false });
-    const { ancestor: history, applied } = restored;
-    if (history !== undefined) {
-      // Without its ancestor, peers and `kvorum diagnose` cannot tell that this data is later.
-      directory.saveAncestors([{ history, index: applied.index }]);
+    if (restored.ancestors.length > 0) {
+      // Without its ancestors, peers and `kvorum diagnose` cannot tell that this data is later.
+      directory.saveAncestors(restored.ancestors);
       directory.saveManual(options.origin !== AUTOMATIC_ORIGIN);
     }
     if (!isAlone(options.configuration, nodeId)) directory.saveForceUse({ kind: 'restored' });

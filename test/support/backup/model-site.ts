@@ -62,7 +62,7 @@ export class ModelSite implements Site {
   /** Starts a cluster that is restored from a timeline of another or, without one, forced. */
   async succeed(old: ModelCluster, restoredFrom = ''): Promise<ModelCluster> {
     const cluster = await this.create(old.history);
-    cluster.ancestors = [...(restoredFrom === '' ? old.ancestors : []), old.incarnation];
+    cluster.ancestors = [...old.ancestors, old.incarnation];
     cluster.restoredFrom = restoredFrom || old.restoredFrom;
     cluster.start(old.config);
     return cluster;

@@ -24,6 +24,7 @@ export type Seen = { readonly revision: number; readonly token: number };
 type Owner = Pick<Test, 'teardown'>;
 
 const REQUEST_MS = 120_000;
+const BACKUPS = ['--backup-target=backups', '--backup-interval=200ms'];
 
 /** Files, ports and commands of one site. Member `id` is named `m<id>`, as is its directory. */
 export class LostSite {
@@ -84,11 +85,7 @@ export class LostSite {
 
   /** Runs a command of kvorum against member 0. */
   ask(...args: readonly string[]): Promise<void> {
-    return this.run(
-      ...args,
-      `--endpoints=${this.clientUrl(0)}`,
-      `--command-timeout=${REQUEST_MS}ms`,
-    );
+    return this.#askAt(0, args);
   }
 
   /** Replaces a file or a directory by a copy of another, or removes it. */
@@ -103,24 +100,17 @@ export class LostSite {
    * writes, and stop. Their directories are in `later-m0` and `later-m1`.
    */
   async lose(t: Owner): Promise<Seen> {
-    const backups = ['--backup-target=backups', '--backup-interval=200ms'];
-    const members = [this.start(t, 0, backups)];
+    const members = [this.start(t, 0, BACKUPS)];
     const client = this.client(t, 0);
     for (const id of [1, SURVIVOR]) {
       await client.addMember({ address: '127.0.0.1', port: this.#ports[id]! });
       const list = [...members.keys(), id];
-      members.push(this.start(t, id, [...backups, '--initial-cluster-state=existing'], list));
+      members.push(this.start(t, id, [...BACKUPS, '--initial-cluster-state=existing'], list));
       await this.client(t, id).get('k');
       const allVote = async () => (await client.members()).members.every((each) => !each.isLearner);
       await until(allVote, { pause: nextPoll });
     }
-    await this.client(t, SURVIVOR).put('k', 'old');
-    await this.ask('snapshot', 'save', 'native.db');
-    await this.ask('snapshot', 'save', 'etcd.db', '--format=etcd');
-    await this.ask('backup', 'wait');
-    await Promise.all(members.map((member) => member.stop('SIGTERM')));
-    this.replace('older-backups', 'backups');
-    this.replace(`older-m${SURVIVOR}`, `m${SURVIVOR}`);
+    await this.#saveOlderData(t, members);
 
     const others = this.startOthers(t);
     const seen = await writeAndLock(client, 'lost');
@@ -129,9 +119,31 @@ export class LostSite {
     return seen;
   }
 
+  /** Runs the survivor alone, and replaces the older data by that of its new cluster. */
+  async succeed(t: Owner, flags: readonly string[]): Promise<void> {
+    await this.#saveOlderData(t, [this.start(t, SURVIVOR, [...BACKUPS, ...flags])]);
+  }
+
   /** Starts the members other than the survivor, with their usual flags. */
   startOthers(t: Owner): NodeProcess[] {
     return [this.start(t, 0), this.start(t, 1, ['--initial-cluster-state=existing'], OTHERS)];
+  }
+
+  /** Writes `k`, saves the survivor's data in every form, and stops the members. */
+  async #saveOlderData(t: Owner, members: readonly NodeProcess[]): Promise<void> {
+    await this.client(t, SURVIVOR).put('k', 'old');
+    const ask = (...args: readonly string[]): Promise<void> => this.#askAt(SURVIVOR, args);
+    await ask('snapshot', 'save', 'native.db');
+    await ask('snapshot', 'save', 'etcd.db', '--format=etcd');
+    await ask('backup', 'wait');
+    await Promise.all(members.map((member) => member.stop('SIGTERM')));
+    this.replace('older-backups', 'backups');
+    this.replace(`older-m${SURVIVOR}`, `m${SURVIVOR}`);
+  }
+
+  #askAt(id: number, args: readonly string[]): Promise<void> {
+    const flags = [`--endpoints=${this.clientUrl(id)}`, `--command-timeout=${REQUEST_MS}ms`];
+    return this.run(...args, ...flags);
   }
 
   #peerUrl(id: number): string {

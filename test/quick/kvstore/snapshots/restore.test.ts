@@ -6,8 +6,11 @@ import {
   AlarmKind,
   type SnapshotInfo,
   type Store,
+  Table,
 } from '../../../../include/kvstore.ts';
+import { ANCESTORS_MAX } from '../../../../include/node.ts';
 import { ErrorCode, KvorumError } from '../../../../include/rpc.ts';
+import { encodeLineage, LINEAGE_KEY } from '../../../../src/kvstore/records/lineage.ts';
 import {
   type FillStore,
   fillFromSnapshot,
@@ -15,6 +18,7 @@ import {
 } from '../../../../src/kvstore/snapshots/restore.ts';
 import { SnapshotSummary } from '../../../../src/kvstore/snapshots/summary.ts';
 import { openStore } from '../../../../src/kvstore/store.ts';
+import { firstConfiguration } from '../../../../src/node/peers/roster.ts';
 import { createMemoryLocation } from '../../../../src/sim/disk/memory-base.ts';
 import { snapshotOf } from '../../../support/kvstore/entries.ts';
 import { deleteOf, putOf, rangeOf, showRange } from '../../../support/kvstore/store-requests.ts';
@@ -138,4 +142,72 @@ t.test('after a revision bump, writes continue above the bumped revision', async
   t.equal(store.compactedPhysically(), 1_043);
   t.equal(showRange(store.range(rangeOf('k1'))), '@1044 count=1 [k1=new 3/1044/6]');
   t.equal(showRange(store.range(rangeOf('k2'))), '@1044 count=1 [k2=v38 4/40/5]');
+});
+
+const NODE = { id: 0, address: '127.0.0.1', port: 7001 };
+const KEPT = { configuration: NEW, bumpRevision: 0, marksCompacted: false };
+
+/** Returns a backup of the history 99 at index 44, read in chunks of a size. */
+async function backupOf(ancestors, sizeBytes = 4_096, source?: Store): Promise<Buffer> {
+  source ??= await createSource();
+  const incarnations = { cluster: 99, isUpgraded: false, members: [] };
+  const configuration = { ...firstConfiguration([NODE]), incarnations };
+  source.raiseClusterVersion(14);
+  do source.setApplied({ index: source.applied().index + 1, term: 4, configuration });
+  while (source.applied().index < 44);
+  const reader = await source.exportSnapshot(undefined, false, { ancestors });
+  const chunks = [];
+  const next = () => reader.next(Buffer.alloc(sizeBytes));
+  for (let chunk = next(); chunk !== undefined; chunk = next()) chunks.push(chunk);
+  reader.close();
+  return Buffer.concat(chunks);
+}
+
+const ancestorsUpTo = (length: number) =>
+  Array.from({ length }, (_, slot) => ({ history: slot + 1, index: 2 * slot }));
+
+t.test("a restore names its snapshot's history, after that history's ancestors", async (t) => {
+  const own = { history: 99, index: 44 };
+  for (const count of [0, 1, 3, ANCESTORS_MAX]) {
+    const earlier = ancestorsUpTo(count);
+    const location = createMemoryLocation();
+    const { ancestors } = await restoreStore(location, fillOf(await backupOf(earlier)), KEPT);
+    t.strictSame(ancestors, [...earlier, own].slice(-ANCESTORS_MAX));
+    t.equal((await location.open()).get(Table.Meta, LINEAGE_KEY), undefined, 'no record stays');
+  }
+});
+
+t.test('a backup has its ancestors once, wherever a chunk ends', async (t) => {
+  const whole = await backupOf(ancestorsUpTo(2));
+  for (let sizeBytes = 14; sizeBytes < 80; sizeBytes += 1)
+    t.strictSame(await backupOf(ancestorsUpTo(2), sizeBytes), whole);
+});
+
+t.test('a backup omits the ancestors that release 0.10 has restored into a store', async (t) => {
+  const location = createMemoryLocation();
+  const map = await location.open();
+  map.put(Table.Meta, LINEAGE_KEY, encodeLineage([{ history: 77, index: 1 }]));
+  await map.flush();
+  await map.close();
+  const stream = await backupOf(ancestorsUpTo(1), undefined, await openStore(location));
+  const { ancestors } = await restoreStore(createMemoryLocation(), fillOf(stream), KEPT);
+  t.strictSame(ancestors, [...ancestorsUpTo(1), { history: 99, index: 44 }]);
+});
+
+t.test('a restore rejects an invalid list of ancestors', async (t) => {
+  const stream = await backupOf([]);
+  for (const record of [
+    Buffer.alloc(15, 1),
+    Buffer.alloc(16, 0xff),
+    encodeLineage([{ history: 0, index: 1 }]),
+    encodeLineage([{ history: 2 ** 48, index: 1 }]),
+    encodeLineage(ancestorsUpTo(ANCESTORS_MAX + 1)),
+  ]) {
+    const fill: FillStore = async (load, path) => {
+      const map = await fillOf(stream)(load, path);
+      map.put(Table.Meta, LINEAGE_KEY, record);
+      return map;
+    };
+    await t.rejects(restoreStore(createMemoryLocation(), fill, KEPT), /its list of ancestors/);
+  }
 });

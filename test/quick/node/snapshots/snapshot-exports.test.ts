@@ -71,6 +71,7 @@ function createExports(chunkMs = 0, sizeBytes = 1_000) {
     pressure,
     metrics: new NodeMetrics(),
     quotaBytes: QUOTA_BYTES,
+    origin: () => ({ ancestors: [] }),
     isOpen: () => state.isOpen,
     onFatal: (cause) => fatal.push(cause),
   });

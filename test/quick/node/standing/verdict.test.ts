@@ -32,6 +32,7 @@ const automatic = { ...claimed, ...restored, isRestored: true, isAutoRestored: t
 const manual = { ...restored, isRestored: true };
 const byOperator = { ...forced, isManual: true };
 const seeded = { ancestors: [{ history: 3, index: 5 }] };
+const twiceSeeded = { ancestors: [...seeded.ancestors, { history: 4, index: 7 }] };
 const provisional = { ...restored, isProvisional: true };
 
 // Each side has its evidence, what it knows of the meeting, and the expected verdict.
@@ -104,9 +105,17 @@ const meetings = {
     [grown, { ...several, ...restored }, Continue],
     [{ ...forced, ...initial }, { ...automatic, isAutoRestored: false }, Continue],
   ],
-  'the old site returns to a cluster that was forced after an automatic restore': [
-    [grown, { ...several, ...restored }, Continue],
-    [{ ...initial, ancestors: [...forced.ancestors, ...seeded.ancestors] }, automatic, Continue],
+  "an automatically restored minority's backup had an ancestor of its own": [
+    [{ ...grown, ...seeded }, { ...several, ...restored, isRestored: true }, Continue],
+    [{ ...initial, ancestors: [...seeded.ancestors, ...forced.ancestors] }, automatic, Rival],
+  ],
+  'wiped founders restore the file again, which names two histories': [
+    [{ ...grown, ...twiceSeeded }, { ...several, isRestored: true }, Continue],
+    [{ ...initial, ...twiceSeeded }, { ...claimed, isRestored: true }, Rival],
+  ],
+  'a cluster that was forced after a restore is dialled by a repetition of that restore': [
+    [{ ...grown, ...seeded }, { ...several, isRestored: true }, Continue],
+    [{ ...initial, ...twiceSeeded }, { ...claimed, isRestored: true }, Continue],
   ],
   'wiped founders of a restored cluster found another': [
     [{ ...grown, ...seeded }, { ...several, ...restored, isRestored: true }, Continue],

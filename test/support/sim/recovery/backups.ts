@@ -8,6 +8,7 @@ import {
   BackupError,
   type BackupSource,
 } from '../../../../include/backup.ts';
+import type { Ancestor } from '../../../../include/node.ts';
 import { Role } from '../../../../include/node.ts';
 import { chooseTimeline } from '../../../../src/backup/restore/choose-timeline.ts';
 import { planRestore } from '../../../../src/backup/restore/plan.ts';
@@ -30,6 +31,8 @@ import type { Tables } from './volume.ts';
 /** The state that a restore starts from. */
 export type Archive = {
   readonly tables: Tables;
+  /** What a snapshot file adds to the tables of its member. */
+  readonly ancestors?: readonly Ancestor[];
   /** Empty for a snapshot file. */
   readonly timeline: string;
 };
@@ -86,6 +89,7 @@ export class Backups {
       clusterId,
       state,
       tables: volume.home.save(),
+      ancestors: volume.directory.open().ancestors(),
       timeline: '',
     });
   }

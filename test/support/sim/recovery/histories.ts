@@ -43,8 +43,8 @@ export class History {
   readonly bornId: bigint;
   /** The history from which this one was forced. */
   readonly ancestor: History | undefined;
-  /** The history whose backup was restored to begin this one. */
-  restoredFrom: History | undefined;
+  /** The history whose backup was restored to begin this one, and those that the backup names. */
+  restoredFrom: readonly History[] = [];
   /** By checksum, oldest first. */
   readonly states: Map<number, State> = new Map();
   isForked = false;
@@ -101,7 +101,7 @@ export class History {
    * After an automatic restore, that takes a force.
    */
   isRestoredFrom(other: History, isForcedSince = false): boolean {
-    if (this.restoredFrom === other) return isForcedSince || !this.isAutoRestored;
+    if (this.restoredFrom.includes(other)) return isForcedSince || !this.isAutoRestored;
     return this.ancestor?.isRestoredFrom(other, true) === true;
   }
 

@@ -1,12 +1,13 @@
 /** The operator's procedures: founding, growing, shrinking, backing up, restoring and joining. */
 
 import { createHash } from 'node:crypto';
-import type { Table } from '../../../../include/kvstore.ts';
+import { Table } from '../../../../include/kvstore.ts';
 import { MemberStepKind } from '../../../../include/members.ts';
 import { type ClusterConfig, Role } from '../../../../include/node.ts';
 import type { Placement } from '../../../../include/placement.ts';
 import { PROTOCOL_VERSION } from '../../../../include/rpc.ts';
 import { saveClusterVersion } from '../../../../src/kvstore/records/cluster-version.ts';
+import { encodeLineage, LINEAGE_KEY } from '../../../../src/kvstore/records/lineage.ts';
 import type { FillStore } from '../../../../src/kvstore/snapshots/restore.ts';
 import { isMember } from '../../../../src/model/configuration.ts';
 import { parseNodesConf } from '../../../../src/node/peers/nodes-conf.ts';
@@ -144,9 +145,11 @@ export async function restoreVolume(
   );
   const hash = createHash('sha256');
   for (const { key, value } of pairs) hash.update(key).update(value);
-  const fill: FillStore = (load) => {
+  const fill: FillStore = async (load) => {
     for (const { table, key, value } of pairs) load.put(table, key, value);
-    return load.end();
+    const map = await load.end();
+    if (backup.ancestors?.length) map.put(Table.Meta, LINEAGE_KEY, encodeLineage(backup.ancestors));
+    return map;
   };
   // The previous release keeps a skipping store at its own version, and gives it another id.
   const isOldSkip = machine.protocolVersion < PROTOCOL_VERSION && bumpRevision !== 0;

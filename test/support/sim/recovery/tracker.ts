@@ -70,8 +70,8 @@ export class Tracker {
         store.setApplied(position);
         if (provenance.beforeForce === undefined) this.#applied(run, store);
       },
-      exportSnapshot: async (waitFor) => {
-        const reader = await store.exportSnapshot(waitFor);
+      exportSnapshot: async (...parameters) => {
+        const reader = await store.exportSnapshot(...parameters);
         const state = run.state && stateAt(run.state, reader.applied.index);
         if (state !== undefined)
           this.#exported.set(describe(reader.applied, reader.revision), state);
@@ -236,9 +236,11 @@ export class Tracker {
     const history = new History(origin, this.histories.length, run.volume.identity!, ancestor);
     history.beganMs = world.nowMs;
     history.isAutoRestored = origin === 'restored' && run.volume.isAutoRestored;
-    const [source] = run.volume.directory.open().ancestors();
-    const isRestored = run.volume.provenance.restoredMs > 0 && source !== undefined;
-    if (isRestored) history.restoredFrom = this.numbered.get(source.history);
+    if (run.volume.provenance.restoredMs > 0) {
+      const named = run.volume.directory.open().ancestors();
+      const known = named.flatMap((each) => this.numbered.get(each.history) ?? []);
+      history.restoredFrom = known.filter((each) => !history.descendsFrom(each));
+    }
     this.histories.push(history);
     world.counters.count(`history ${origin}`);
     world.trace.note(run.machine.name, `* begins the history ${history.name}`);
