@@ -206,9 +206,11 @@ function describeGroup(group: readonly Source[], isForked: boolean): Unnamed {
   const first = (field: 'history' | 'bornId'): string =>
     sources.find((source) => source[field] !== '')?.[field] ?? '';
   // A backup knows its parent, but not the index, so a member's record takes precedence.
-  const ancestors = sources
-    .flatMap((source) => source.ancestors)
-    .sort((a, b) => Number(a.index !== undefined) - Number(b.index !== undefined));
+  const named = sources.flatMap((source) => source.ancestors);
+  const recorded = named.filter(({ index }) => index !== undefined);
+  const isRecorded = ({ history }: Fork<string>): boolean =>
+    recorded.some((each) => each.history === history);
+  const ancestors = [...named.filter((each) => !isRecorded(each)), ...recorded];
   const configured = sources.filter(({ configuration }) => configuration?.roster !== undefined);
   return {
     isForked,
