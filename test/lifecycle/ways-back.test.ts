@@ -130,7 +130,10 @@ const WAYS: Readonly<Record<string, Way>> = {
       site.replace('backups', 'older-backups');
       return ['--backup-target=backups', '--backup-auto-restore'];
     },
-    unprotected: { why: 'no operator has declared them lost, so they prevail', givesWay: true },
+    unprotected: {
+      why: 'no operator has chosen this data, so a working majority prevails',
+      givesWay: true,
+    },
   },
   'a force of an automatic restore that awaits its members': {
     prepare: async (site, amount, t) => {

@@ -1,6 +1,6 @@
 /**
  * The Meta record of the histories from which a snapshot's cluster was forced or restored. A member
- * keeps them in its directory, so only a backup's stream has the record, and a restore removes it.
+ * keeps them in its directory, so a backup's stream adds the record, and a restore removes it.
  *
  *   for each ancestor, oldest first:  history u64 | index u64
  */

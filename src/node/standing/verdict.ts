@@ -91,9 +91,12 @@ function copyOf({ cluster: history, evidence: { ancestors, commitIndex } }: Side
 export function judgeRival(own: Side, peer: Side, meeting: Meeting): Verdict {
   const [ours, theirs] = [own.evidence, peer.evidence];
   // An automatic restore assumed that the old cluster was gone. Until it has a history number, any
-  // old member with data refutes that. Afterwards it is a cluster, and only a majority does.
+  // old member with data refutes that, except one of a history that the old cluster had replaced.
+  // Afterwards it is a cluster, and only a majority does.
   if (meeting.isProvisional && meeting.isAcrossRestore && !theirs.isBlank && !theirs.isStopped) {
-    if (theirs.hasMajority || own.cluster === NO_INCARNATION) return Verdict.Rejoin;
+    const isReplaced = ours.ancestors.slice(0, -1).some(({ history }) => history === peer.cluster);
+    const isRefuted = own.cluster === NO_INCARNATION && !isReplaced;
+    if (theirs.hasMajority || isRefuted) return Verdict.Rejoin;
   }
   // Stop for a descendant only if it runs in a member's place: elsewhere it may be a copy, while
   // the original still works. It must have a majority too. Without one, the peer may stop itself

@@ -221,6 +221,13 @@ t.test('a restore that could elect its first leader stops for a working majority
   }
 });
 
+t.test('a waiting automatic restore ignores one machine of a replaced history', async (t) => {
+  const waiting = side(0, twiceSeeded);
+  t.equal(judgeRival(waiting, side(4), provisional), Rejoin, "a member of the backup's history");
+  t.equal(judgeRival(waiting, side(3), provisional), Continue, 'a member of an earlier one');
+  t.equal(judgeRival(waiting, side(3, serving), provisional), Rejoin, 'a majority of that one');
+});
+
 t.test("no evidence stops several voters with writes from outside a member's place", async (t) => {
   const choices = [grown, blank, unlisted, forced, { isStopped: true }];
   const all = choices.reduce((sides, more) => sides.flatMap((s) => [s, { ...s, ...more }]), [{}]);
