@@ -25,6 +25,9 @@ const MEMBER = '\0member/';
 /** Timeout for confirming the membership. */
 const CONFIRM_TIMEOUT_MS = 2_000;
 
+/** The greatest age that a healthy node's last confirmation reaches. */
+const CONFIRMED_AGE_MS_MAX = DNS_CONFIRM_MS + CONFIRM_TIMEOUT_MS;
+
 /** Options for starting the DNS server. */
 export type DnsOptions = MemberClientOptions & {
   readonly nodeId: NodeId;
@@ -44,7 +47,8 @@ export type Dns = {
 
 /** Starts the DNS server. Rejects if its port cannot be opened. */
 export async function startDns(options: DnsOptions): Promise<Dns> {
-  const { clock, log, zones = [], staleMs = DNS_STALE_MS } = options;
+  const { clock, log, zones = [] } = options;
+  const staleMs = Math.max(options.staleMs ?? DNS_STALE_MS, CONFIRMED_AGE_MS_MAX);
   const node = new MemberClient(options);
   const table = new NameTable(() => responder.clearCache());
   const follow = { node, table, log };

@@ -9,7 +9,7 @@ import { DNS_KEY_BYTES_MAX } from '../../include/dns.ts';
 import { CLUSTER, EventKind, type KeyValue } from '../../include/kvstore.ts';
 import type { Log } from '../../include/log.ts';
 import { ErrorCode, FrameType, KvorumError } from '../../include/rpc.ts';
-import { messageOf } from '../base/errors.ts';
+import { hasCode, messageOf } from '../base/errors.ts';
 import { ResumableWatch, type WatchSink } from '../client/operations/resumable-watch.ts';
 import { rangeRequest, watchRequest } from '../client/requests/key-requests.ts';
 import { rangeAfter } from '../client/requests/range-cursor.ts';
@@ -32,7 +32,7 @@ export type PrefixMirrorOptions = {
 
 /** Mirrors one key prefix into the name table. */
 export class PrefixMirror implements WatchSink {
-  /** Whether the initial read has completed. */
+  /** Whether a read has completed, and the node has not declared its data wrong since. */
   isLoaded = false;
   /** The latest revision received. */
   revision = 0;
@@ -84,6 +84,8 @@ export class PrefixMirror implements WatchSink {
     try {
       table.keepOnly(prefix, await this.#read());
     } catch (cause) {
+      // A node that is corrupt or has a conflict ends its watches, and then rejects this read.
+      if (hasCode(cause, ErrorCode.CorruptCluster)) this.isLoaded = false;
       const reason = messageOf(cause);
       log.debug('names cannot be read', { prefix, reason, againMs: RETRY_MS });
       node.clock.after(RETRY_MS, () => this.onFailed());

@@ -701,7 +701,8 @@ const DNS_SETTINGS = inGroup(SettingGroup.Dns, {
   'dns-stale': {
     type: duration(),
     default: DNS_STALE_MS,
-    description: 'How long the DNS server keeps serving its last records while there is no quorum',
+    description:
+      'How long the DNS server keeps serving its last records without a quorum (at least 3s)',
   },
 });
 

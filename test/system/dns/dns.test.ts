@@ -8,12 +8,15 @@ import { connect, type Socket } from 'node:net';
 import { promisify } from 'node:util';
 import t from 'tap';
 import { DNS_CONNECTIONS_PER_ADDRESS_MAX, DNS_IDLE_MS } from '../../../include/dns.ts';
+import { AlarmAction, AlarmKind } from '../../../include/kvstore.ts';
 import { NO_LOG } from '../../../include/log.ts';
+import { FrameType } from '../../../include/rpc.ts';
 import { createSystemClock } from '../../../src/base/clock.ts';
 import { createRandom } from '../../../src/base/random.ts';
 import { registerService } from '../../../src/client/recipes/services.ts';
 import { startDns } from '../../../src/dns/dns.ts';
 import { openPort } from '../../../src/dns/listener.ts';
+import { MemberClient } from '../../../src/internal-client/member-client.ts';
 import { startOneNode } from '../../support/commands/one-node.ts';
 import { AskedNames, queryOf } from '../../support/dns/ask-names.ts';
 import { needs } from '../../support/requirements.ts';
@@ -62,6 +65,38 @@ t.test('DNS records follow registrations and removals', async (t) => {
     t.match(await dig('none.kvorum'), /status: NXDOMAIN[\s\S]*AUTHORITY: 1,[\s\S]*\tSOA\t/);
     t.notMatch(await dig('+noedns', 'www.example.com'), /WARNING: M|malformed|extra bytes/);
   });
+});
+
+/** Starts a node with one record, and its DNS server. */
+async function startWithRecord(t, staleMs?: number) {
+  const { endpoint, client } = await startOneNode(t);
+  await client.put('/skydns/com/example/www', '{"host":"1.1.1.1"}');
+  const options = { endpoint, log: NO_LOG, clock: createSystemClock(), random: createRandom(1) };
+  const dns = await startDns({ ...options, nodeId: 0, place: LOCAL, staleMs });
+  t.teardown(() => dns.stop());
+  const resolver = new Resolver({ timeout: 1_000 });
+  resolver.setServers([`127.0.0.1:${dns.port}`]);
+  const ask = () => resolver.resolve4('www.example.com').then(String, (error) => error.code);
+  const untilAnswer = (answer: string) => until(async () => (await ask()) === answer);
+  return { client, options, untilAnswer };
+}
+
+t.test('a node answers no query while it counts as corrupt', async (t) => {
+  const { client, options, untilAnswer } = await startWithRecord(t);
+  await untilAnswer('1.1.1.1');
+  const node = new MemberClient(options);
+  t.teardown(() => node.close());
+  const alarm = { nodeId: 0, kind: AlarmKind.Corrupt };
+  const body = { ...alarm, action: AlarmAction.Raise };
+  await node.requestLocal({ type: FrameType.AlarmSet, body });
+  await t.resolves(untilAnswer('ESERVFAIL'));
+  await client.disarmAlarm(alarm);
+  await t.resolves(untilAnswer('1.1.1.1'));
+});
+
+t.test('a healthy node answers although it may serve no stale records', async (t) => {
+  const { untilAnswer } = await startWithRecord(t, 0);
+  await t.resolves(untilAnswer('1.1.1.1'));
 });
 
 /** Prepends the length prefix of DNS over TCP. */
