@@ -12,9 +12,11 @@ import { runInNewContext } from 'node:vm';
 /** The bytes that may pass between two collections of the young generation. */
 export const PASSED_BYTES_STEP: number = 8 * 1024 * 1024;
 
+type MemoryListener = (haveBytesPassed: boolean, neededBytes: number) => void;
+
 let gc: NodeJS.GCFunction | undefined;
 let passedBytes = 0;
-let check: ((haveBytesPassed: boolean) => void) | undefined;
+let check: MemoryListener | undefined;
 
 /**
  * Collects garbage, and blocks the thread meanwhile. Does nothing without `--expose-gc`.
@@ -36,15 +38,18 @@ export function countPassedBytes(bytes: number): void {
   passedBytes += bytes;
   if (passedBytes < PASSED_BYTES_STEP) return;
   passedBytes = 0;
-  check?.(true);
+  check?.(true, 0);
 }
 
-/** Has this thread release memory if its process is near the limit. */
-export function checkMemory(): void {
-  check?.(false);
+/**
+ * Has this thread release memory if its process is near the limit.
+ * @param neededBytes what the caller will soon allocate at once, which counts as used already
+ */
+export function checkMemory(neededBytes: number = 0): void {
+  check?.(false, neededBytes);
 }
 
 /** Sets the function behind checkMemory, which also runs after each step of passed bytes. */
-export function onMemoryCheck(listener: (haveBytesPassed: boolean) => void): void {
+export function onMemoryCheck(listener: MemoryListener): void {
   check = listener;
 }

@@ -19,7 +19,7 @@ import {
   REVISION_UNCHECKED_BYTES,
   WATCHES_SPARE_BYTES,
 } from '../../../include/memory.ts';
-import { collectGarbage } from '../../base/garbage.ts';
+import { checkMemory, collectGarbage } from '../../base/garbage.ts';
 import { detectMemoryBytes } from '../../base/memory.ts';
 import { anonymousBytes } from '../../base/memory-use.ts';
 import { payloadBytes } from '../../model/event-size.ts';
@@ -66,6 +66,8 @@ export class LargeRevision {
     if (encodedBytes > (this.#isJson ? constants.MAX_STRING_LENGTH : GRPC_BYTES_MAX)) return false;
 
     const measured = usages.get(events);
+    // The other threads have garbage too, and need time to release it before the last fragment.
+    if (measured === undefined) checkMemory(this.#neededBytes(encodedBytes));
     let usage = (isLast ? undefined : measured) ?? measure();
     // Garbage counts as used, and an earlier revision leaves twice its size. It is collected before
     // a cancellation, but at most once per fragment.
@@ -82,12 +84,16 @@ export class LargeRevision {
   }
 
   #fits(encodedBytes: number, objectBytes: number, usage: Usage): boolean {
-    const neededBytes = this.#isJson ? JSON_COPIES * encodedBytes : encodedBytes;
+    const neededBytes = this.#neededBytes(encodedBytes);
     const freeBytes = this.#limitBytes(encodedBytes) - usage.usedBytes;
     return (
       neededBytes + REVISION_SPARE_BYTES <= freeBytes &&
       (this.#isJson ? neededBytes : objectBytes) + REVISION_SPARE_BYTES <= usage.heapFreeBytes
     );
+  }
+
+  #neededBytes(encodedBytes: number): number {
+    return this.#isJson ? JSON_COPIES * encodedBytes : encodedBytes;
   }
 
   /** A process may exceed --memory-limit-bytes, which always leaves room for one response. */

@@ -36,26 +36,30 @@ const RESTLESS_BYTES = MEMORY_SPARE_BYTES / 2;
 /** The size that a process tries to stay below, and the one at which the kernel kills it. */
 export type ProcessLimits = { readonly pacedBytes: number; readonly hardBytes: number };
 
-/** Returns a function that calls `release` if the process is near its limit and has grown. */
+/**
+ * Returns a function that calls `release` if the process is near its limit and has grown. Its
+ * argument lowers both limits by the bytes that are about to be allocated.
+ */
 export function createMemoryCheck(
-  { pacedBytes, hardBytes }: ProcessLimits,
+  limits: ProcessLimits,
   clock: Pick<Clock, 'nowMs'>,
   measureBytes: () => number,
-  release: (extent: 'all' | 'pages') => void,
-): () => void {
+  release: (extent: 'all' | 'pages', neededBytes: number) => void,
+): (neededBytes?: number) => void {
   /** The smallest size since the last release. */
   let leastBytes = 0;
   let last = { endMs: 0, durationMs: 0 };
-  return () => {
+  return (neededBytes = 0) => {
+    const pacedBytes = limits.pacedBytes - neededBytes;
     const usedBytes = measureBytes();
     leastBytes = Math.min(leastBytes, usedBytes);
     const growthBytes = Math.max(GROWTH_BYTES_MIN, (pacedBytes - leastBytes) * GROWTH_FRACTION);
     if (usedBytes <= Math.max(pacedBytes - MEMORY_SPARE_BYTES, leastBytes + growthBytes)) return;
-    const leftBytes = hardBytes - usedBytes;
+    const leftBytes = limits.hardBytes - neededBytes - usedBytes;
     const restShare = (leftBytes - RESTLESS_BYTES) / (MEMORY_SPARE_BYTES - RESTLESS_BYTES);
     const beganMs = clock.nowMs();
     if (beganMs - last.endMs < REST_FACTOR * Math.min(1, restShare) * last.durationMs) return;
-    release(leftBytes < SHRINK_BELOW_BYTES ? 'pages' : 'all');
+    release(leftBytes < SHRINK_BELOW_BYTES ? 'pages' : 'all', neededBytes);
     const endMs = clock.nowMs();
     last = { endMs, durationMs: endMs - beganMs };
     leastBytes = measureBytes();
@@ -76,19 +80,19 @@ export function releaseNearLimit(
     isExposed = true;
     collectGarbage(extent);
   };
-  const check = createMemoryCheck(limits, clock, anonymousBytes, (extent) => {
+  const check = createMemoryCheck(limits, clock, anonymousBytes, (extent, neededBytes) => {
     collect(extent);
     // This may be the middle of a request, which uses them. The next collection frees them.
     if (extent === 'pages') clock.soon(dropSpareMemory);
     trim();
-    releases.postMessage(undefined);
+    releases.postMessage(neededBytes);
   });
-  releases.onmessage = () => {
-    check();
+  releases.onmessage = ({ data: neededBytes }) => {
+    check(neededBytes);
     trim();
   };
-  onMemoryCheck((haveBytesPassed) => {
+  onMemoryCheck((haveBytesPassed, neededBytes) => {
     if (haveBytesPassed) collect('young');
-    check();
+    check(neededBytes);
   });
 }

@@ -22,7 +22,7 @@ const HARD_MIB = 8_192;
  * @param more.headroomMib the distance from the paced limit to the hard one
  */
 function releasesAt(measurements: number[], more = {}): string {
-  const { freedMib = 0, durationMs = 0, headroomMib = 1_024 } = more;
+  const { freedMib = 0, durationMs = 0, headroomMib = 1_024, neededMib = 0 } = more;
   const pacedMib = HARD_MIB - headroomMib;
   const releases: string[] = [];
   let [spareMib, nowMs] = [0, 0];
@@ -38,7 +38,7 @@ function releasesAt(measurements: number[], more = {}): string {
   );
   for (spareMib of measurements) {
     nowMs += 10;
-    check();
+    check(neededMib * MIB);
   }
   return releases.join(', ');
 }
@@ -55,6 +55,11 @@ t.test('a release follows each quarter of the spare memory, or 8 MiB', async (t)
   t.equal(releasesAt([120, 90, 89, 67, 66, 20, 12, 11, 3, 2]), '120, 89, 66, 20, 11, 2');
   t.equal(releasesAt([-10, -18, -19]), '-10, -19');
   t.equal(releasesAt([127, 127, 127], { freedMib: 100 }), '127, 127, 127');
+});
+
+t.test('memory that is about to be allocated counts as used', async (t) => {
+  t.equal(releasesAt([220, 200, 190], { neededMib: 90 }), '200');
+  t.equal(releasesAt([150], { neededMib: 90, headroomMib: 0 }), '150 pages');
 });
 
 t.test('releases take a fifth of the time, unless the kernel is about to kill', async (t) => {
