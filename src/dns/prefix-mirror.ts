@@ -72,7 +72,9 @@ export class PrefixMirror implements WatchSink {
   }
 
   /** Ends the watch and reloads the prefix, for example after a compaction. */
-  onFailed(): void {
+  onFailed(cause?: unknown): void {
+    // A node that is corrupt or has a conflict ends its watches, with or without a quorum.
+    if (hasCode(cause, ErrorCode.CorruptCluster)) this.isLoaded = false;
     this.#flow?.end(new KvorumError(ErrorCode.Stopped));
     this.#hasDroppedKeys = false;
     if (!this.#isClosed) void this.#load();
@@ -84,11 +86,9 @@ export class PrefixMirror implements WatchSink {
     try {
       table.keepOnly(prefix, await this.#read());
     } catch (cause) {
-      // A node that is corrupt or has a conflict ends its watches, and then rejects this read.
-      if (hasCode(cause, ErrorCode.CorruptCluster)) this.isLoaded = false;
       const reason = messageOf(cause);
       log.debug('names cannot be read', { prefix, reason, againMs: RETRY_MS });
-      node.clock.after(RETRY_MS, () => this.onFailed());
+      node.clock.after(RETRY_MS, () => this.onFailed(cause));
       return;
     }
     if (this.#isClosed) return;
