@@ -69,8 +69,8 @@ export class LargeRevision {
     // The other threads have garbage too, and need time to release it before the last fragment.
     if (measured === undefined) checkMemory(this.#neededBytes(encodedBytes));
     let usage = (isLast ? undefined : measured) ?? measure();
-    // Garbage counts as used, and an earlier revision leaves twice its size. It is collected before
-    // a cancellation, but at most once per fragment.
+    // Garbage counts as used, and an earlier revision leaves twice its size. The check may rest, so
+    // this thread also collects before a cancellation, but at most once per fragment.
     if (
       measured === undefined &&
       events.length > 0 &&
