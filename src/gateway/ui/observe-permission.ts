@@ -1,6 +1,6 @@
 /**
  * Checks permission to observe Raft activity. It reveals keys, so it requires root when
- * authentication is enabled. Any node can do the check, because the local node may be the one down.
+ * authentication is enabled. Only the local node does the check, which fails while it is down.
  */
 
 import { ErrorCode, FrameType, type KvorumError } from '../../../include/rpc.ts';

@@ -3,7 +3,7 @@
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
-import type { Route } from 'playwright-core';
+import type { Request, Route } from 'playwright-core';
 import t from 'tap';
 import { DEMO_PREFIX, type RaftView } from '../../../../include/raft-view.ts';
 import { needsBrowser, openBrowser, openPage } from '../../../support/browser.ts';
@@ -28,6 +28,10 @@ function heldKeys(cluster: ProcessCluster): Promise<string[]> {
     }),
   );
 }
+
+const faultsOf = (request: Request) => JSON.parse(new URL(request.url()).searchParams.get('do')!);
+
+const isOneKill = (faults) => faults.length === 1 && faults[0].kind === 'kill';
 
 async function nextView(place: string): Promise<RaftView> {
   const { body } = await fetch(`${place}/ui/live`);
@@ -61,7 +65,7 @@ t.test('the live Raft page runs the tour and injects faults', needsBrowser(), as
   /** The leader changes after the page has chosen the member for the next step's write. */
   const changeLeaderFirst = () => {
     const change = async (route: Route): Promise<void> => {
-      const faults = JSON.parse(new URL(route.request().url()).searchParams.get('do')!);
+      const faults = faultsOf(route.request());
       const { member } = faults.at(-1);
       const { members, faults: active } = await nextView(place);
       const isCutOff = (id: number) =>
@@ -137,13 +141,17 @@ t.test('the live Raft page runs the tour and injects faults', needsBrowser(), as
   });
 
   await t.test('a step whose repair was made by hand completes, and injects nothing', async (t) => {
+    // The page's own member may be the one that crashes, and nextView would then wait for ever.
+    const injected = page.waitForRequest(
+      (request) => request.url().includes('/ui/faults') && isOneKill(faultsOf(request)),
+    );
     await press('Start over');
     for (const step of ['A leader is elected', 'The leader crashes']) {
       await title(step).waitFor();
       await play();
     }
     await title('The old leader rejoins').waitFor();
-    const [killed] = (await nextView(place)).faults!.killed;
+    const [{ member: killed }] = faultsOf(await injected);
     const button = (name: string) => page.getByRole('button', { name, exact: true });
     await page.getByRole('button', { name: `node-${killed}: ` }).press('Enter');
     await button('Restart').press('Enter');
