@@ -23,6 +23,7 @@ import {
   V2_WAITS_MAX,
 } from '../../../include/kvstore.ts';
 import {
+  ErrorCode,
   FrameType,
   MemberStepKind,
   type OwnRequest,
@@ -150,6 +151,24 @@ async function endSessions(ask: Ask): Promise<void> {
   for (const session of sessions.splice(0)) {
     await ask({ type: FrameType.SessionEnd, body: { session } });
   }
+}
+
+let deletedRoleCount = 0;
+
+/** Deletes roles until a lease fits: a burst of permissions can exceed its part of their memory. */
+async function makeRoomForLease(ask: Ask): Promise<void> {
+  const body = { id: 3n, ttlSeconds: 600 };
+  for (;;) {
+    const error = await ask({ type: FrameType.LeaseGrant, body }).then(
+      () => undefined,
+      (cause) => cause,
+    );
+    if (error === undefined) break;
+    if (error.code !== ErrorCode.QuotaExceeded) throw error;
+    const role = `role-${deletedRoleCount++}`.padEnd(200);
+    await ask({ type: FrameType.Auth, body: { action: AuthAction.RoleDelete, role } });
+  }
+  await ask({ type: FrameType.LeaseRevoke, body: { id: body.id } });
 }
 
 /** Returns writes whose client never acknowledges their responses. */
@@ -371,8 +390,13 @@ export const LOADS: ReadonlyMap<RequestType, readonly Load[]> = new Map([
   [
     F.LeaseGrant,
     [
-      etcd(LeaseService.LeaseGrant, 'one more', { TTL: 36_000 }),
-      native(F.LeaseGrant, 'one more', { id: 0n, ttlSeconds: 36_000 }, { count: LEASES_MAX }),
+      etcd(LeaseService.LeaseGrant, 'one more', { TTL: 36_000 }, { prepare: makeRoomForLease }),
+      native(
+        F.LeaseGrant,
+        'one more',
+        { id: 0n, ttlSeconds: 36_000 },
+        { count: LEASES_MAX, prepare: makeRoomForLease },
+      ),
     ],
   ],
   [
