@@ -542,7 +542,7 @@ export type AdminRequests = QuotaRequests & {
 export type OperatorClient = Client & {
   /** Returns one node's history, log position and conflict. It needs no quorum. */
   readonly standing: (options?: StatusOptions) => Promise<StandingReply>;
-  /** Returns one node's settings and CPU profiles. The node must support the feature `debug`. */
+  /** Returns one node's settings and CPU profiles. */
   readonly debug: (request: DebugRequest, options?: StatusOptions) => Promise<DebugReport>;
   /** Returns the times of revisions, and the revision at a time. It is linearizable. */
   readonly times: (request: TimesRequest, options?: CallOptions) => Promise<TimesReply>;

@@ -7,16 +7,7 @@
  */
 
 /** The protocol version that introduced each feature. */
-const SINCE_VERSION = {
-  /** The store applies a session's writes in the order of their numbers (session.ts). */
-  'ordered-writes': 14,
-  /** A node serves DEBUG. */
-  debug: 14,
-  /** A member's status has its state (member-state.ts). */
-  'member-state': 14,
-  /** Members know Synced, PROPOSED and FOLLOWING (docs/internals/peer-protocol.md). */
-  'one-round-trip': 14,
-};
+const SINCE_VERSION = {};
 
 /** Something that a protocol version added. */
 export type Feature = keyof typeof SINCE_VERSION;

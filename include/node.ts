@@ -82,7 +82,7 @@ export type NodeStatus = {
   readonly isFenced?: true;
   /** The member's reads wait for a long snapshot transfer. Omitted otherwise. */
   readonly awaitsSnapshot?: true;
-  /** Omitted while the member serves every request, and by members of 0.10. */
+  /** Omitted while the member serves every request. */
   readonly state?: MemberState;
 };
 

@@ -6,7 +6,7 @@ import { PROTOCOL_VERSION } from './rpc.ts';
  * The version of this release. Do not edit it: `npm version` copies it from package.json, which the
  * binary and bundles of the library cannot read at run time.
  */
-export const RELEASE = '0.11.0';
+export const RELEASE = '0.12.0';
 
 /** A minor release and its protocol version. */
 export type MinorRelease = { readonly name: string; readonly protocolVersion: number };
@@ -23,6 +23,7 @@ export const MINOR_RELEASES: readonly MinorRelease[] = [
   { name: '0.8', protocolVersion: 11 },
   { name: '0.9', protocolVersion: 12 },
   { name: '0.10', protocolVersion: 13 },
+  { name: '0.11', protocolVersion: 14 },
   { name: RELEASE.split('.', 2).join('.'), protocolVersion: PROTOCOL_VERSION },
 ];
 

@@ -25,13 +25,13 @@ export const HELLO_MAGIC = 0x4b56_524d;
  * The current protocol version. A connection uses the lower of its two sides' versions, which
  * allows rolling upgrades between adjacent releases. features.ts lists the differences.
  */
-export const PROTOCOL_VERSION = 14;
+export const PROTOCOL_VERSION = 15;
 
 /**
  * The oldest protocol version that the other side of a connection may have: that of the previous
  * release. A leader raises a lower cluster version to it (src/node/peers/versions.ts).
  */
-export const WIRE_VERSION_MIN = 13;
+export const WIRE_VERSION_MIN = 14;
 
 /** The cluster version of a store in which no leader has recorded one. */
 export const PROTOCOL_VERSION_MIN = 1;

@@ -90,7 +90,7 @@ export type SessionHeader = {
   readonly acknowledged: number;
   /**
    * The nearest earlier write that the client still wants, computed at each send. The oldest one
-   * needs none, because it acknowledges all before it. Needs the feature 'ordered-writes'.
+   * needs none, because it acknowledges all before it.
    */
   readonly after?: number;
 };

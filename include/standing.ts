@@ -97,7 +97,7 @@ export type Evidence = {
   readonly isBlank: boolean;
   /** The sender has a conflict. */
   readonly isStopped: boolean;
-  /** An operator has forced or restored the sender's own directory. Release 0.10 sends false. */
+  /** An operator has forced or restored the sender's own directory. */
   readonly isManual: boolean;
   /** Oldest first. */
   readonly ancestors: readonly Ancestor[];

@@ -5,7 +5,7 @@
 name: kvorum
 
 x-member: &member
-  image: ${KVORUM_IMAGE:-kvorum:0.11.0}
+  image: ${KVORUM_IMAGE:-kvorum:0.12.0}
   restart: unless-stopped
   read_only: true
   cap_drop: [ALL]

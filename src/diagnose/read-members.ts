@@ -70,7 +70,7 @@ async function readMember(open: OpenMember, endpoint: string): Promise<Findings>
   try {
     const status = await client.status({ endpoint });
     const details = await readStanding(client, endpoint);
-    const wait = await readWait(client, endpoint, status);
+    const wait = readWait(status);
     return { sources: [{ ...fromStatus(endpoint, status, wait), ...details }], unreadable: [] };
   } catch (cause) {
     if (!(cause instanceof KvorumError)) throw cause;

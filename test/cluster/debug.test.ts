@@ -6,7 +6,6 @@ import { unzipSync } from 'fflate';
 import t from 'tap';
 import { NO_NODE } from '../../include/node.ts';
 import { RELEASE } from '../../include/release.ts';
-import { WIRE_VERSION_MIN } from '../../include/rpc.ts';
 import { Child } from '../support/child.ts';
 import { createCluster, runCommand } from '../support/cluster/processes.ts';
 import { freePorts } from '../support/free-ports.ts';
@@ -160,19 +159,6 @@ t.test('it needs no quorum', async (t) => {
       t.match(text, `${endpoints[id]}: everything`);
   }
   await cluster.stop(0);
-});
-
-t.test('a member of the previous release is not sent the new request', async (t) => {
-  const older = await createCluster(t, { size: 1 });
-  await older.startOlder(0, WIRE_VERSION_MIN);
-  await older.leader();
-  const { code, errorOutput } = await debug('older.zip', `--endpoints=${older.endpoints}`);
-  t.equal(code, 0);
-  t.match(errorOutput, /settings and CPU profiles: kvorum older does not report them/);
-  t.strictSame(
-    Object.keys(take('older.zip')).filter((name) => name.startsWith('member-0/')),
-    ['status.json', 'metrics.txt', 'log.jsonl'].map((name) => `member-0/${name}`),
-  );
 });
 
 t.test(

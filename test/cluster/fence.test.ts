@@ -47,7 +47,7 @@ t.test('a fence holds on every member and in every protocol, also after a restar
   }
   t.match(await runAt(follower, 'status'), { code: 0, output: 'This cluster is fenced' });
   t.match(await runAt(follower, 'status -w json'), { output: '"isFenced":true' });
-  t.match(await runAt(follower, 'downgrade enable 0.10'), { code: 0 });
+  t.match(await runAt(follower, 'downgrade enable 0.11'), { code: 0 });
   await t.rejects(client.put('a', '1'), /is fenced/, 'also in a downgrade');
   t.match(await runAt(follower, 'downgrade cancel'), { code: 0 });
 
@@ -64,8 +64,8 @@ t.test('a fence holds on every member and in every protocol, also after a restar
   t.ok((await hasV2Key()) && (await client.get('leased')), 'the fence used up neither TTL');
   const isOver = async () => !(await hasV2Key()) && !(await client.get('leased'));
   await until(isOver, { pause: nextPoll });
-  t.match(await runAt(follower, 'downgrade enable 0.10'), { code: 0 });
-  t.match(await runAt(follower, 'fence enable'), { code: 0 }, '0.10 has the fence too');
+  t.match(await runAt(follower, 'downgrade enable 0.11'), { code: 0 });
+  t.match(await runAt(follower, 'fence enable'), { code: 0 }, '0.11 has the fence too');
 });
 
 t.test('the snapshot and the backup of a fenced cluster give a writable one', async (t) => {

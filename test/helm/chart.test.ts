@@ -239,9 +239,6 @@ t.test('the WAL can have a volume of its own, which every pod mounts', async (t)
   const { volumes } = objects['Job/db-kvorum-scale'].spec.template.spec;
   t.strictSame(volumes[1], { name: 'wal', emptyDir: {} });
   t.notMatch(JSON.stringify(render(OWN_TLS)), /kvorum.wal/);
-  const downgraded = JSON.stringify(render(OWN_TLS, 'wal.enabled=true,image.tag=0.10.0'));
-  t.match(downgraded, '"mountPath":"/var/lib/kvorum-wal"');
-  t.notMatch(downgraded, /wal.dir/i, 'release 0.10 rejects the flag and its variable');
 });
 
 t.test('a force has a token', async (t) => {

@@ -22,8 +22,8 @@ const HANDLES = ['Client', 'ConnectedClient', 'OperatorClient', 'EmbeddedNode', 
 /** Not checked as results: unions that have gained cases, and the state of the Raft core. */
 const NO_RESULTS = ['Raft', 'RaftEvent', 'Ready', 'createRaft', 'ready'];
 
-/** Not compared: an Introduction is a handshake that only kvorum's members exchange. */
-const RESHAPED = ['Introduction'];
+/** Not compared: types that only kvorum's members exchange, and whose shape has changed. */
+const RESHAPED: readonly string[] = [];
 
 /** The changes that the changelog names, as edits of the previous release's headers. */
 const UPGRADE: readonly (readonly [file: string, from: RegExp, to: string])[] = [];

@@ -20,21 +20,10 @@ const CORRECTED: readonly (readonly [cases: RegExp, reason: string])[] = [
 ];
 
 /** The texts that have changed on purpose. The rest of these cases' results is still compared. */
-const REWORDED: readonly (readonly [cases: RegExp, old: RegExp, now: string])[] = [
-  // A missing directory is unreadable, not empty.
-  [/backup drill /, /(\S+) holds no backups: .*/, 'the directory $1 does not exist'],
-  // The file keeps them.
-  [/snapshot save /, /Warning: etcd's format drops the cluster's prefix quotas.*\n/, ''],
-  // A takeover leaves no such database.
-  [/GET \/metrics/, /# TYPE kvorum_stale_etcd_database gauge\n/, ''],
-  // An error quotes no stored value.
-  [/json\(\)/, /Unexpected token .* is not valid JSON/, 'it is not valid JSON'],
-];
+const REWORDED: readonly (readonly [cases: RegExp, old: RegExp, now: string])[] = [];
 
 /** The files that some cases now write too. The rest of their files is still compared. */
-const NEW_FILES: readonly (readonly [cases: RegExp, path: string])[] = [
-  [/(snapshot|backup) restore /, 'new/manual'],
-];
+const NEW_FILES: readonly (readonly [cases: RegExp, path: string])[] = [];
 
 /** What has no case that succeeds, so that only its errors are compared. */
 const ONLY_ERRORS = [

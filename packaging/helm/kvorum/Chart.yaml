@@ -5,5 +5,5 @@ type: application
 kubeVersion: ">=1.25.0-0"
 keywords: [etcd, raft, key-value]
 # `npm version` copies both from package.json.
-version: 0.11.0
-appVersion: 0.11.0
+version: 0.12.0
+appVersion: 0.12.0

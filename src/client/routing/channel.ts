@@ -140,9 +140,9 @@ export class Channel<Known extends Nodes = Nodes> implements LinkOwner {
     if (dispatcher.sessionsOf(call).retryInNewSession(call, error)) return;
     // The cause is the failure of an earlier write, which has been recorded by itself.
     if (error.code === ErrorCode.OutOfOrder) return dispatcher.backOff(call);
+    // A member of 0.11 that is catching up accepts only the oldest write, which this one becomes.
     if (error.code === ErrorCode.ClusterTooOld && isPipelined(call.request)) {
-      dispatcher.order.stopPipelining();
-      return dispatcher.dispatch(call);
+      return dispatcher.backOff(call);
     }
     if (this.credentials?.mayRetryLogin(link.endpoint) && mayLogInAgain(call, error)) {
       return this.#retryAfterLogin(call);

@@ -37,7 +37,6 @@ import {
   type Redirect,
   type Reply,
   Retry,
-  supports,
 } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
@@ -184,9 +183,9 @@ export class Link {
     return this.#connection?.hello !== undefined;
   }
 
-  /** True if the node understands a write that names its predecessor. */
-  get ordersWrites(): boolean {
-    return this.#isReady && supports(this.#connection?.hello?.version ?? 0, 'ordered-writes');
+  /** True once the link sends its calls at once, instead of holding them for the login. */
+  get isReady(): boolean {
+    return this.#isReady;
   }
 
   /** True if the link has no calls and no watches. */

@@ -9,20 +9,16 @@
  *
  * Invariant: a write is sent only if it is the oldest, or its predecessor is in flight on the same
  * connection and in the same session. An old session therefore drains before a new one is used.
- * The oldest write needs no predecessor, so a cluster without 'ordered-writes' gets one at a time.
  */
 
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import type { Clock } from '../../base/clock.ts';
-import { CallState, isPipelined, type Turn as TurnOf } from './call.ts';
+import { CallState, type Turn as TurnOf } from './call.ts';
 import type { Nodes } from './known-nodes.ts';
 import type { Link, LinkCall } from './link.ts';
 import type { Sessions } from './sessions.ts';
 
 type Turn = TurnOf<Link>;
-
-/** Milliseconds after which a cluster that was too old for pipelined writes is tried again. */
-const SERIAL_MS = 1_000;
 
 const NEVER_SENT = Number.POSITIVE_INFINITY;
 
@@ -49,8 +45,6 @@ export class WriteOrder {
   #filling: Turn | undefined = undefined;
   /** A write that has backed off goes alone, so that an outage does not repeat the whole list. */
   #trial: Turn | undefined = undefined;
-  /** Set while the cluster seems too old. After this time, one pipelined write is the trial. */
-  #serialUntilMs: number | undefined = undefined;
   #sentCount = 0;
   /** Held writes are being sent. One may come back or end meanwhile. */
   #isAdvancing = false;
@@ -106,11 +100,6 @@ export class WriteOrder {
     return this.#next === turn;
   }
 
-  /** Sends one write at a time for a while, because the cluster cannot order them. */
-  stopPipelining(): void {
-    this.#serialUntilMs = this.#owner.clock.nowMs() + SERIAL_MS;
-  }
-
   /** Removes a write that is done. Call `advance` afterwards. */
   remove(turn: Turn): void {
     const { older, newer } = turn;
@@ -119,10 +108,7 @@ export class WriteOrder {
     if (newer === undefined) this.#newest = older;
     else newer.older = older;
     if (this.#next === turn) this.#next = newer;
-    if (this.#trial === turn) {
-      this.#trial = undefined;
-      if (isPipelined(turn.call!.request)) this.#serialUntilMs = undefined;
-    }
+    if (this.#trial === turn) this.#trial = undefined;
     turn.older = undefined;
     turn.newer = undefined;
   }
@@ -146,10 +132,7 @@ export class WriteOrder {
         this.#owner.failAll([call], new KvorumError(ErrorCode.SessionExpired));
         continue;
       }
-      if (turn.older !== undefined) {
-        if (!this.#mayFollow(turn.older, call, nowMs)) return;
-        if (this.#serialUntilMs !== undefined) this.#trial = turn;
-      }
+      if (turn.older !== undefined && !this.#mayFollow(turn.older, call, nowMs)) return;
       this.#next = turn.newer;
       if (turn.position === NEVER_SENT) turn.position = this.#sentCount++;
       this.#owner.transmit(call, nowMs);
@@ -161,10 +144,9 @@ export class WriteOrder {
     // Both wait for the same session, and come back when it is open.
     if (state === CallState.Waiting) return this.#owner.sessionsOf(call).opening !== undefined;
     if (state !== CallState.Sent || older === this.#trial) return false;
-    if (this.#serialUntilMs !== undefined && nowMs < this.#serialUntilMs) return false;
     if (session === undefined || session.isOver) return false;
     if (session.isFull && call.session !== session) return false;
-    return link?.ordersWrites === true && link === this.#owner.nodes.choose(false, nowMs);
+    return link?.isReady === true && link === this.#owner.nodes.choose(false, nowMs);
   }
 
   #rewindTo(turn: Turn): void {

@@ -43,7 +43,7 @@ export const command: Command = defineCommand({
 async function withDetails(client: Client, node: DiscoveredNode) {
   const { endpoint, status } = node;
   if (status === undefined) return node;
-  const wait = await readWait(client, endpoint, status);
+  const wait = readWait(status);
   const reply = await client.metrics({ endpoint }).catch(ignoreRequestError);
   const sample = reply && { families: reply.families, atMs: performance.now() };
   return { ...node, wait, ...(sample && { sample }) };

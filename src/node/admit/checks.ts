@@ -14,12 +14,10 @@ import {
   type Request,
   type Requests,
   type RequestType,
-  WIRE_VERSION_MIN,
 } from '../../../include/rpc.ts';
 import { checkRequest } from '../../kvstore/writes/check-request.ts';
 import { REQUESTS } from '../../rpc/codecs/request-table.ts';
 import type { Member } from '../member/member.ts';
-import { versionOfCommand } from '../peers/versions.ts';
 import type { ReadRequest } from '../read/read-index-queue.ts';
 import type { Responder } from '../respond/responder.ts';
 import { authorize } from '../state-machine/authorize.ts';
@@ -30,7 +28,7 @@ export function checkWrite(
   responder: Responder,
   command: Command | OnceCommand,
 ): ErrorCode | 0 {
-  if (member.raft.role !== Role.Leader) return checkForwardable(member, command);
+  if (member.raft.role !== Role.Leader) return 0;
   const conflict =
     command.type === FrameType.Downgrade ? member.writes.versions.checkDowngrade(command.body) : 0;
   // Checking the user here keeps invalid users from filling the log.
@@ -38,12 +36,6 @@ export function checkWrite(
   if (denial !== 0 || !isOverloaded(member)) return denial;
   // A full disk causes overload, and its error names the remedy.
   return member.background.fitness.admit(command, 0) || ErrorCode.TooManyRequests;
-}
-
-/** A leader of the previous release would take a newer write for a malformed frame. */
-function checkForwardable({ store }: Member, command: Command | OnceCommand): ErrorCode | 0 {
-  const wanted = versionOfCommand(command);
-  return wanted > Math.max(WIRE_VERSION_MIN, store.clusterVersion()) ? ErrorCode.ClusterTooOld : 0;
 }
 
 /** The checks of every write and read. */

@@ -15,16 +15,13 @@ import {
   ErrorCode,
   type ForwardedPrincipal,
   KvorumError,
-  type OnceCommand,
   type Redirect,
   type Reply,
   type RequestType,
-  supports,
 } from '../../../include/rpc.ts';
 import { isWriteType } from '../../rpc/codecs/command.ts';
 import { writeError, writeRedirect } from '../../rpc/codecs/connection.ts';
 import { beginReply } from '../../rpc/codecs/reply.ts';
-import { isOrdered } from '../../rpc/codecs/request-columns.ts';
 import type { Connection } from '../../rpc/connections/connection.ts';
 import { isLargeReply, LargeReply } from '../../rpc/connections/large-reply.ts';
 import type { FrameWriter } from '../../rpc/frames/writer.ts';
@@ -41,7 +38,6 @@ import { FollowerConnection } from './follower-connection.ts';
 import type { Forwarder } from './forwarder.ts';
 import type { Joiner } from './joiner.ts';
 import type { Forwarded } from './leader-connection.ts';
-import { WriteChain } from './write-chain.ts';
 
 const NO_ROOM_DETAIL =
   'kvorum: this write took effect, but its response was dropped because too many are unread';
@@ -89,7 +85,6 @@ export class ClientResponder implements Responder {
   /** The member at the other end; undefined for a client. */
   readonly follower: FollowerConnection | undefined;
   readonly onProposed: Responder['onProposed'];
-  readonly #chain = new WriteChain();
 
   constructor(
     member: MemberLoop,
@@ -175,14 +170,6 @@ export class ClientResponder implements Responder {
     const envelope = origin === '' ? { principal } : { principal, origin };
     const forwarded = { responder: this.#relay, id, envelope, replyType, data };
     this.#forwarder!.forward(raft.leader, forwarded);
-  }
-
-  /** Records a session's write. Returns false if it could pass an earlier one (write-chain.ts). */
-  admitInOrder({ sessionHeader, command }: OnceCommand): boolean {
-    // The connection of a gateway or a member carries the writes of unrelated clients.
-    if (this.isGateway || this.follower !== undefined || !isOrdered(command)) return true;
-    if (supports(this.connection.hello?.version ?? 0, 'ordered-writes')) return true;
-    return this.#chain.admit(sessionHeader, this.#member.raft.term);
   }
 
   /** Clears the cancellation mark of a request id. */
@@ -272,7 +259,6 @@ export class ClientResponder implements Responder {
     this.begin(id);
     this.accounting.chargeResponse(id, 0);
     if (code === ErrorCode.TooManyRequests) this.#member.metrics.rejectedRequests += 1;
-    if (code === ErrorCode.NoLeader || code === ErrorCode.LeaderChanged) this.#chain.break();
     const text = detail ?? describeRejection(code, this.#parts.standing.conflict);
     writeError(this.connection.writer, id, code, text, limitId);
   }

@@ -98,8 +98,8 @@ async function reportNothing(): Promise<DebugReport> {
 }
 
 const HANDLERS: { readonly [Each in DirectRequest as Each['type']]: Handler<Each> } = {
-  [FrameType.Status]: ({ member, responder: { connection } }, responder, id, { type }) => {
-    const body = statusFor(member, responder.principal, connection.hello?.version ?? 0);
+  [FrameType.Status]: ({ member }, responder, id, { type }) => {
+    const body = statusFor(member, responder.principal);
     responder.respond(id, { type, body });
   },
   [FrameType.Metrics]: answer((member) => ({ families: metricsOf(member) })),

@@ -4,8 +4,7 @@
  *   serveFrame   reject     there is no memory for it, or an operator has blocked the client
  *                delay      a rate limit is exceeded
  *   pace         delay      there is no memory for a write's response (client-memory.ts)
- *   admit        redirect   an older client's write could pass an earlier one (write-chain.ts)
- *                delay      the member's state holds it (model/admission-table.ts)
+ *   admit        delay      the member's state holds it (model/admission-table.ts)
  *                reject     a check fails (checks.ts), or the member's state rejects it
  *                serve      this member leads, or any member can serve the request
  *                forward    the client does not follow redirects, and the leader is known
@@ -126,10 +125,6 @@ function admit(
   responder: Responder,
 ): void {
   const { member, standing } = client;
-  const mayPass = request.type === FrameType.Once && !client.responder.admitInOrder(request);
-  // An anonymous caller is rejected below, and must not learn the leader's address.
-  if (mayPass && !isAnonymous(member, responder)) return member.redirect(responder, id);
-
   const { role, leader } = member.raft;
   const isServedHere =
     role === Role.Leader || (path !== 'write' && !needsLeader(request as NonWrite));

@@ -8,7 +8,7 @@
  */
 
 import type { LogIndex, Term } from '../../../include/node.ts';
-import { FrameType, type Hello, type LoggedCommand, supports } from '../../../include/rpc.ts';
+import { FrameType, type Hello, type LoggedCommand } from '../../../include/rpc.ts';
 import { writeCommitted, writeProposed } from '../../rpc/codecs/connection.ts';
 import type { Connection } from '../../rpc/connections/connection.ts';
 import type { MemberLoop } from '../member/options.ts';
@@ -54,12 +54,9 @@ export class FollowerConnection {
 
   /** Names the last entry as that of request `id`, if the member can commit and answer it. */
   readonly onProposed = (id: number, command: LoggedCommand): void => {
-    const { raft, store } = this.#member;
-    const { nodeId, version } = this.#hello;
-    // Any member may be sent the announcement, for a read that must cover it.
-    if (!supports(Math.min(version, store.clusterVersion()), 'one-round-trip')) return;
+    const { raft } = this.#member;
     if (!ANSWERED_BY_FOLLOWER.has(unwrapCommand(command).type)) return;
-    if (!awaitLastEntry(raft, nodeId)) return;
+    if (!awaitLastEntry(raft, this.#hello.nodeId)) return;
     writeProposed(this.#connection.writer, id, lastIndex(raft), raft.term);
   };
 

@@ -20,7 +20,6 @@ import {
   LoginMethod,
   type Reply,
   type RequestType,
-  supports,
 } from '../../../include/rpc.ts';
 import { FairQueue, Flow } from '../../base/fair-queue.ts';
 import {
@@ -195,11 +194,10 @@ export class LeaderConnection {
 
   /** The next request has arrived by now, so this term confirms the leader for it. */
   #sendTerm(): void {
-    const { writer, hello } = this.#connection;
     const term = this.#owner.termUnder?.(this.#leader) ?? 0;
-    if (term === this.#termSent || !supports(hello!.version, 'one-round-trip')) return;
+    if (term === this.#termSent) return;
     this.#termSent = term;
-    writeFollowing(writer, term);
+    writeFollowing(this.#connection.writer, term);
   }
 
   readonly #onFrame: OnFrame = (_connection, type, id, buffer, start, end) => {

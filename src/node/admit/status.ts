@@ -3,7 +3,6 @@
 import type { Principal } from '../../../include/kvstore.ts';
 import { ACTIVITY_METRICS, type MetricFamily, MetricKind } from '../../../include/metrics.ts';
 import type { NodeStatus } from '../../../include/node.ts';
-import { supports } from '../../../include/rpc.ts';
 import { reportAlarms } from '../../model/alarms.ts';
 import { clientFamilies } from '../clients/client-families.ts';
 import type { Member } from '../member/member.ts';
@@ -41,12 +40,9 @@ export function activityMetricsOf(member: Member): MetricFamily[] {
 /**
  * Returns the reply to a Status request. Only root learns what the member waits for, because the
  * reason may name the backup target.
- *
- * @param version the protocol version of the client
  */
-export function statusFor(member: Member, principal: Principal, version: number): NodeStatus {
+export function statusFor(member: Member, principal: Principal): NodeStatus {
   const status = statusOf(member);
-  if (!supports(version, 'member-state')) return status;
   const { auth } = member.store;
   const isRoot = !auth.status().isEnabled || auth.checkRoot(principal) === 0;
   const state = stateOf(member.facts, isRoot ? member.cluster.waits.current() : undefined);

@@ -74,7 +74,7 @@ function count(
     counts.set(peer, ofPeer);
   }
   const slot = (packedRejectOf(message) ? REJECTED_SLOT : 0) + direction;
-  // An observer shows both alike, and one of the previous release knows only the heartbeat.
+  // An observer shows both alike.
   const type = message.type === CoreMessageType.Synced ? MessageType.Heartbeat : message.type;
   ofPeer[(type - FIRST_TYPE) * SLOTS_PER_TYPE + slot]! += 1;
 }

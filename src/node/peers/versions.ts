@@ -28,7 +28,6 @@ import {
   ErrorCode,
   FrameType,
   type LoggedCommand,
-  sinceVersion,
   WIRE_VERSION_MIN,
 } from '../../../include/rpc.ts';
 import type { Clock } from '../../base/clock.ts';
@@ -97,25 +96,18 @@ export class Versions {
   }
 
   /**
-   * Returns whether the leader may propose a command. If the command needs a newer version that all
-   * members now support, first proposes raising the cluster version. During a downgrade, only the
-   * command that cancels the downgrade may raise it.
+   * Returns whether the leader may propose a command. During a downgrade, only the command that
+   * cancels it may raise the cluster version.
    */
   admits(command: LoggedCommand): boolean {
     // If Raft rejects that entry, it rejects the command too.
     this.raiseToFloor();
-    const { store } = this.#options;
     const write = unwrapCommand(command);
-    if (write.type === FrameType.Downgrade) {
-      const isCancel = write.body.action === DowngradeAction.Cancel;
-      if (isCancel && this.#tryRaise(store.clusterVersion() + 1)) return true;
-      // `checkDowngrade` sees only a downgrade that has been applied.
-      return this.#pendingTarget() === undefined;
-    }
-    const wanted = versionOfCommand(command);
-    if (wanted <= WIRE_VERSION_MIN) return true;
-    if (wanted <= store.clusterVersion()) return this.#pendingTarget() === undefined;
-    return !this.#isDowngrading() && this.#tryRaise(wanted);
+    if (write.type !== FrameType.Downgrade) return true;
+    const isCancel = write.body.action === DowngradeAction.Cancel;
+    if (isCancel && this.#tryRaise(this.#options.store.clusterVersion() + 1)) return true;
+    // `checkDowngrade` sees only a downgrade that has been applied.
+    return this.#pendingTarget() === undefined;
   }
 
   /**
@@ -184,11 +176,4 @@ function targetOfDowngrade(data: Buffer): number | undefined {
   const write = unwrapCommand(decodeCommand(data));
   if (write.type !== FrameType.Downgrade) return undefined;
   return write.body.action === DowngradeAction.Enable ? write.body.version : undefined;
-}
-
-/** Returns the protocol version that a member needs to decode and apply a command. */
-export function versionOfCommand(logged: LoggedCommand): number {
-  const command = logged.type === FrameType.As ? logged.command : logged;
-  const isOrdered = command.type === FrameType.Once && command.sessionHeader.after !== undefined;
-  return isOrdered ? sinceVersion('ordered-writes') : WIRE_VERSION_MIN;
 }

@@ -98,7 +98,7 @@ export function restoredClusterId(
   bumpRevision = 0,
 ): bigint {
   const hash = createHash('sha1').update(`${bornId} ${token} `).update(sha256);
-  // Release 0.10 skips by other rules, so its members must get another id.
+  // Members that skip differently would diverge. The text must match the previous release's.
   if (bumpRevision !== 0) hash.update(` minimum ${bumpRevision}`);
   return hash.digest().readBigUInt64BE(0);
 }

@@ -6,9 +6,8 @@
  *   kvorum-wal/log-5f0c2a1e9b3d4c78/ the segments of one WAL
  *   kvorum-wal/draft/                a WAL that is being copied here
  *
- * The data directory's `wal` is then a symbolic link to its WAL. All other code uses that path, and
- * so does release 0.10, which makes a downgrade work. Setting a WAL aside moves only the link, and
- * the next WAL gets another name.
+ * The data directory's `wal` is then a symbolic link to its WAL. All other code uses that path.
+ * Setting a WAL aside moves only the link, and the next WAL gets another name.
  *
  * Invariant: a link that leads nowhere stops the start. Only an operator removes it.
  */
@@ -234,7 +233,7 @@ function placeWal(dataDir: string, home: string): void {
 
 /**
  * Moves the WAL out of the data directory. No rename can replace a directory with a link, and
- * release 0.10 would take the gap for a lost WAL, so the identity file keeps it out meanwhile.
+ * the gap would look like a lost WAL, so the identity file marks the move.
  */
 function moveWal(dataDir: string, target: string): void {
   const path = join(dataDir, 'wal');

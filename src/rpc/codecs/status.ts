@@ -50,7 +50,7 @@ const MODES = f.trailingFlags(
   [...MODE_NAMES, 'hasState'],
   'modes',
   'Absent if 0. 1: `--strict-reconfig-check=false`, 2: a read-only copy, ' +
-    '4: awaiting a snapshot, 8: fenced, 16: a state follows, for a client of version 14 or later',
+    '4: awaiting a snapshot, 8: fenced, 16: a state follows',
 );
 
 /** It is sent as text, so that a later release can add states and change their order. */

@@ -42,10 +42,9 @@ type Status = {
 const ALARM = /memberID:(?<memberID>\d+) alarm:(?<alarm>\w+)/;
 
 export async function readCluster(signal: AbortSignal): Promise<Cluster> {
-  const [list, { learners = [], joining = [], leaving = [] }, status, view] = await Promise.all([
+  const [list, { learners, joining, leaving }, status, view] = await Promise.all([
     readGateway<{ members: Member[] }>('cluster/member/list', {}, signal),
-    // Behind a load balancer, a 0.10 member may respond, which reports only the learners.
-    getJson<Partial<MemberChangesView>>('member', signal),
+    getJson<MemberChangesView>('member', signal),
     readGateway<Status>('maintenance/status', {}, signal),
     readClusterView(signal),
   ]);

@@ -11,7 +11,7 @@ import { freePorts } from '../../support/free-ports.ts';
 import { addUser, grant } from '../../support/node/admit/auth-fixture.ts';
 import { skipFile } from '../../support/requirements.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
-import { button, confirm, show } from '../../support/ui/controls.ts';
+import { button, confirm } from '../../support/ui/controls.ts';
 
 skipFile(needsBrowser());
 t.setTimeout(420_000);
@@ -96,14 +96,6 @@ await t.test('one node', async (t) => {
     const second = await register();
     await button(page, 'Search').click();
     await page.getByText(second.toString(16)).waitFor();
-  });
-
-  await t.test('Members works with the response of a 0.10 member', async (t) => {
-    const page = await open(t, '#quotas');
-    await page.route('**/ui/member', (route) => route.fulfill({ json: { learners: [] } }));
-    await show(page, 'Operate');
-    await button(page, 'Add a member').waitFor();
-    t.equal(await page.getByRole('alert').count(), 0);
   });
 
   await t.test('Restore reports its result', async (t) => {

@@ -38,7 +38,7 @@ await runSteps({
 
   'it upgrades': async (t) => {
     const before = await podIds();
-    await pipe('image.tag=0.11.1');
+    await pipe('image.tag=0.12.1');
     await expectMembers(t, THREE);
     t.notOk((await podIds()).some((id) => before.includes(id)));
   },

@@ -73,7 +73,7 @@ async function setUp(home: string): Promise<void> {
   // There is only one node.
   const config = { ...values.config, ...TEST_CONFIG };
   fs.writeFileSync('values.yaml', stringify({ ...values, antiAffinity: 'preferred', config }));
-  const tags = new Set([manifest.version, '0.11.1']);
+  const tags = new Set([manifest.version, '0.12.1']);
   await startKubernetes(join(home, 'image'), ...[...tags].map((tag) => `${REPOSITORY}:${tag}`));
   const claim = { accessModes: ['ReadWriteMany'], resources: { requests: { storage: '1Gi' } } };
   const items = [

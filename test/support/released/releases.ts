@@ -14,6 +14,7 @@ export const RELEASES = {
   '0.8': { commit: 'ce13559da7b233c61693c91932b9803c2688cc42', protocolVersion: 11 },
   '0.9': { commit: 'ba6d0c6fb9b330b6d91ecd8b414feb9c2d279d1e', protocolVersion: 12 },
   '0.10': { commit: 'eb30b25c6da9bffeae9e5800e46a05b354c6d1aa', protocolVersion: 13 },
+  '0.11': { commit: '40283521810be59ad83e376a6595a91f8140ef11', protocolVersion: 14 },
 } as const;
 
 /** The name of an earlier release. */

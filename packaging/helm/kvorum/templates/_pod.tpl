@@ -38,8 +38,7 @@ upgraded restarts with the settings of its own revision. `extraEnv` overrides th
 {{- define "kvorum.serverArgs" -}}
 - serve
 - --data-dir=/var/lib/kvorum/data
-{{- /* Release 0.10 rejects the flag, and finds the WAL through its link. */}}
-{{- if and (.Values.wal).enabled (not (regexMatch "^0[.]10([.-]|$)" (toString .Values.image.tag))) }}
+{{- if (.Values.wal).enabled }}
 - --wal-dir=/var/lib/kvorum-wal
 {{- end }}
 - --listen=$(POD_NAME).{{ include "kvorum.peerDomain" . }}:7001

@@ -39,7 +39,7 @@ export async function openEtcdSnapshot(
   if (!skipsHash && expected?.equals(sha256) === false)
     throw corruptFileError('its checksum is wrong');
   const { importEtcdFile } = await import('../../../etcd/store/import.ts');
-  // Release 0.10 ignores kvorum's own buckets, so its members must get another cluster id.
+  // The hash goes into the cluster id, which the previous release must derive alike.
   const hasOwnBuckets = (await readEtcdFileSource(path)) !== undefined;
   return {
     sha256: hasOwnBuckets ? createHash('sha256').update(sha256).digest() : sha256,

@@ -3,7 +3,7 @@
 import type { OperatorClient } from '../../../../include/client.ts';
 import { PROFILE_GRACE_MS } from '../../../../include/debug.ts';
 import type { LoggedEvent } from '../../../../include/log.ts';
-import { KvorumError, supports } from '../../../../include/rpc.ts';
+import { KvorumError } from '../../../../include/rpc.ts';
 import { tryParseJson } from '../../../base/objects.ts';
 import { reportJson } from '../../../base/report-json.ts';
 import { withoutUrlCredentials } from '../../../base/url-credentials.ts';
@@ -59,9 +59,6 @@ export async function collectMember(
     const { events } = await client.logTail(options);
     add('log.jsonl', Buffer.from(events.map(logLine).join('')));
   });
-  if (!supports(status.protocolVersion, 'debug')) {
-    return lack('settings and CPU profiles', `kvorum ${status.version} does not report them`);
-  }
   // A request of their own, so that a profile that fails does not lose them.
   await attempt('settings', async () => {
     const { runtime, settings } = await client.debug({ profileMs: 0 }, options);

@@ -1,8 +1,7 @@
 /** A client's writes keep their order on real members, also on those of the previous release. */
 
 import t from 'tap';
-import { DowngradeAction } from '../../../../include/kvstore.ts';
-import { ErrorCode, PROTOCOL_VERSION, WIRE_VERSION_MIN } from '../../../../include/rpc.ts';
+import { ErrorCode, PROTOCOL_VERSION } from '../../../../include/rpc.ts';
 import { lastIndex } from '../../../../src/node/raft/raft.ts';
 import { GrowingCluster } from '../../../support/node/growing-cluster.ts';
 import { until } from '../../../support/wait.ts';
@@ -89,22 +88,4 @@ t.test('a lease is renewed until the writes before its release are done', async 
   await Promise.all(writes);
   t.equal(await client.get('a'), undefined);
   t.equal(lease.lost.aborted, false);
-});
-
-t.test('the order holds in a downgrade, and at a member of the previous release', async (t) => {
-  const { cluster, client, member } = await start(t);
-  const operator = cluster.client();
-  await operator.downgrade({ action: DowngradeAction.Enable, version: WIRE_VERSION_MIN });
-  const record = member.writes.sequences.record.bind(member.writes.sequences);
-  const afters = new Set();
-  member.writes.sequences.record = (command, index) => {
-    afters.add(command.sessionHeader?.after);
-    record(command, index);
-  };
-  t.ok(ascends(await Promise.all(putMany(client, 50))));
-  t.strictSame([...afters], [undefined], 'the log gets nothing that the previous release lacks');
-
-  await cluster.stopNode(0);
-  await cluster.startNode(0, { protocolVersion: WIRE_VERSION_MIN });
-  t.ok(ascends(await Promise.all(putMany(client, 50))));
 });

@@ -82,7 +82,7 @@ t.test('with -w json, every line is JSON or the flag is rejected', async (t) => 
       'usage',
     ],
     ...['alarm list', 'alarm disarm', 'auth status', 'auth disable', 'role add r', 'session list'],
-    ...['downgrade validate 0.10', `snapshot save ${saved}`, `snapshot status ${saved}`],
+    ...['downgrade validate 0.11', `snapshot save ${saved}`, `snapshot status ${saved}`],
     ...['clients unblock user ann', 'quota delete a/', 'service list', 'user get ann --detail'],
   ]) {
     const { exitCode, out, err } = await node.run(`${line} -w json`);

@@ -211,25 +211,21 @@ t.test('all kinds of requests go through one connection', async (t) => {
   await client.close();
 });
 
-t.test(
-  "a status has the member's state, unless the client is of the previous release",
-  async (t) => {
-    const lone = await LoneMember.start(t);
-    const stateFor = async (version: number) => {
-      const port = Number(lone.endpoint.split(':')[1]);
-      const client = await RawClient.greet(port, { ...CLIENT_HELLO, version });
-      t.teardown(() => client.close());
-      ask(client, 1, { type: FrameType.Status });
-      await client.heard(2);
-      const { body } = client.frames[1]!;
-      return decodeReply(FrameType.Status, body, 0, body.length).body.state;
-    };
-    t.equal(await stateFor(PROTOCOL_VERSION), undefined);
-    lone.member.cluster.standing.awaitIndex(1_000);
-    t.match(await stateFor(PROTOCOL_VERSION), { name: 'catching-up', wait: 'catch-up' });
-    t.equal(await stateFor(WIRE_VERSION_MIN), undefined);
-  },
-);
+t.test("a status has the member's state", async (t) => {
+  const lone = await LoneMember.start(t);
+  const stateFor = async (version: number) => {
+    const port = Number(lone.endpoint.split(':')[1]);
+    const client = await RawClient.greet(port, { ...CLIENT_HELLO, version });
+    t.teardown(() => client.close());
+    ask(client, 1, { type: FrameType.Status });
+    await client.heard(2);
+    const { body } = client.frames[1]!;
+    return decodeReply(FrameType.Status, body, 0, body.length).body.state;
+  };
+  t.equal(await stateFor(PROTOCOL_VERSION), undefined);
+  lone.member.cluster.standing.awaitIndex(1_000);
+  t.match(await stateFor(PROTOCOL_VERSION), { name: 'catching-up', wait: 'catch-up' });
+});
 
 t.test('only root learns what a member waits for', async (t) => {
   const lone = await LoneMember.start(t);

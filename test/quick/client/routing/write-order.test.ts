@@ -3,8 +3,7 @@
 import t, { type Test } from 'tap';
 import { CLIENT_WRITE_BYTES_MAX, type Client } from '../../../../include/client.ts';
 import { SESSION_RESPONSES_MAX } from '../../../../include/kvstore.ts';
-import { ErrorCode, FrameType, type Request, WIRE_VERSION_MIN } from '../../../../include/rpc.ts';
-import { createSystemClock } from '../../../../src/base/clock.ts';
+import { ErrorCode, FrameType, type Request } from '../../../../include/rpc.ts';
 import { createRandom } from '../../../../src/base/random.ts';
 import {
   connectTo,
@@ -259,15 +258,6 @@ t.test('a full session waits for its oldest write, and is not replaced', async (
   t.match(node.sessionHeaders.at(-1), { session: 1, sequence: SESSION_RESPONSES_MAX + 1 });
 });
 
-t.test('a node of the previous release gets one write at a time', async (t) => {
-  const node = await startFakeNode(0, serve(0), 0, WIRE_VERSION_MIN);
-  await putAll(connectTo(t, [node], PATIENT), numbers(3));
-  t.strictSame(
-    node.sessionHeaders,
-    [1, 2, 3].map((sequence) => ({ session: 1, sequence, acknowledged: sequence - 1 })),
-  );
-});
-
 t.test('a write that is resent keeps the bytes that it was called with', async (t) => {
   const applied: string[] = [];
   const apply = applying(applied);
@@ -282,22 +272,15 @@ t.test('a write that is resent keeps the bytes that it was called with', async (
   t.strictSame(applied, numbers(4));
 });
 
-t.test('a cluster that is too old is tried again with one write, not with all', async (t) => {
-  let nowMs = 0;
-  let isOld = true;
+t.test('a member that rejects predecessors as too new gets the writes in order', async (t) => {
+  const applied: string[] = [];
+  const apply = applying(applied);
   const node = await startFakeNode(0, (incoming) => {
-    if (incoming.sessionHeader?.after === undefined) nowMs += 300;
-    else if (isOld) return incoming.reject(ErrorCode.ClusterTooOld);
-    serve(0)(incoming);
+    if (incoming.sessionHeader?.after === undefined) apply(incoming);
+    else incoming.reject(ErrorCode.ClusterTooOld);
   });
-  const clock = { ...createSystemClock(), nowMs: () => nowMs };
-  const client = connectTo(t, [node], PATIENT, { clock });
-  await putAll(client, numbers(100));
-  t.ok(node.requests.length < 250, `${node.requests.length} requests`);
-  isOld = false;
-  node.sessionHeaders.length = 0;
-  await putAll(client, numbers(100));
-  t.ok(node.sessionHeaders.filter(({ after }) => after !== undefined).length > 90);
+  await putAll(connectTo(t, [node], PATIENT), numbers(5));
+  t.strictSame(applied, numbers(5));
 });
 
 t.test('a patient write on a full cluster does not hold back a deletion for ever', async (t) => {

@@ -263,7 +263,7 @@ async function startMute(t: Test): Promise<{ port: number; clients: RawClient[] 
     const client = new RawClient(socket);
     clients.push(client);
     client.write((writer) =>
-      writeHello(writer, { version: 13, role: 1, clusterId: CLUSTER_ID, nodeId: 1, targetId: 2 }),
+      writeHello(writer, { version: 14, role: 1, clusterId: CLUSTER_ID, nodeId: 1, targetId: 2 }),
     );
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));

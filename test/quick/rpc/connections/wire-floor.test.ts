@@ -23,7 +23,7 @@ t.test('an older client gets one error, which names the version to send', async 
   t.equal(client.lastError?.code, ErrorCode.VersionMismatch);
   t.match(
     client.lastError?.message,
-    /version 6, .* upgrade the client; .* send version 14 in HELLO/,
+    /version 6, .* upgrade the client; .* send version 15 in HELLO/,
   );
 });
 
