@@ -127,9 +127,10 @@ export function createClient(
     openStream,
     onEvent: options.onEvent ?? ignoreEvent,
   });
-  const send = createSendRequest(router, options.requestTimeoutMs ?? REQUEST_TIMEOUT_MS);
+  const requestTimeoutMs = options.requestTimeoutMs ?? REQUEST_TIMEOUT_MS;
+  const send = createSendRequest(router, requestTimeoutMs);
   const keeper = new LeaseKeeper(router, clock, (id) => revoke(send, id, {}));
-  const lifetime = createLifetime(router, random, () => {
+  const lifetime = createLifetime(router, random, requestTimeoutMs, () => {
     keeper.close();
     router.close();
     transport.close();
@@ -158,7 +159,7 @@ export function createClient(
       return downloadSnapshot(from, onChunk, callOptions);
     },
     ...memberRequests(send),
-    ...authRequests(send),
+    ...authRequests(send, lifetime),
   };
 }
 
@@ -166,6 +167,7 @@ export function createClient(
 function createLifetime(
   router: Router,
   random: Random,
+  requestTimeoutMs: number,
   disconnect: () => void,
 ): Pick<ClientParts, typeof RUNTIME> & Pick<Client, 'close'> {
   const closing = new AbortController();
@@ -180,6 +182,7 @@ function createLifetime(
     cleanUps: new Set(),
     ordersWrites: router.options.ordersWrites === true,
     reserve: router.reserve,
+    requestTimeoutMs,
     prefix: '',
   };
   const close = async (): Promise<void> => {

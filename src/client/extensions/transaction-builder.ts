@@ -16,7 +16,7 @@ import { OpKind, type TxnOpResult } from '../../../include/kvstore.ts';
 import type { TxnReply } from '../../../include/rpc.ts';
 import { unlessAborted } from '../../base/abort.ts';
 import { assert } from '../../base/assert.ts';
-import { writeWhenPrepared } from '../operations/prepared-write.ts';
+import { type AwaitWritesOf, writeWhenPrepared } from '../operations/prepared-write.ts';
 import {
   checkFields,
   checkNoOptions,
@@ -26,17 +26,18 @@ import {
   TYPES,
 } from '../requests/argument-checks.ts';
 import { CALL_FIELDS } from '../requests/option-fields.ts';
-import { valueConditions } from '../values/value-condition.ts';
+import { type ReadKey, valueConditions } from '../values/value-condition.ts';
 
 /** An operation, and how to read its result. Encoding and decoding may be asynchronous. */
 type Step = {
   readonly build: () => Operation | Promise<Operation>;
   readonly read: (result: TxnOpResult) => unknown;
-  readonly isWrite: boolean;
+  /** The key that a put or a delete names. */
+  readonly written: Bytes | undefined;
 };
 
 /** Returns the conditions of one test when the transaction is committed. */
-type Test = (call: CallOptions | undefined) => Condition[] | Promise<Condition[]>;
+type Test = (read: ReadKey) => Condition[] | Promise<Condition[]>;
 
 /** A lock, leadership or job, or only its key and token. */
 type Holder = { readonly key: Buffer; readonly token: number; readonly lost?: AbortSignal };
@@ -69,10 +70,8 @@ class Builder {
     checkType('when: test', TYPES.object, test);
     const condition = { ...comparisonOf(test), key: this.#keyOf(key) };
     const isEncoded = isTyped(key) && 'encode' in key && condition.value !== undefined;
-    const build: Test = (call) =>
-      isEncoded
-        ? valueConditions(this.#client, key as TypedKey<unknown>, condition, call)
-        : [condition];
+    const build: Test = (read) =>
+      isEncoded ? valueConditions(key as TypedKey<unknown>, condition, read) : [condition];
     return this.#with({ conditions: [...this.#parts.conditions, build] });
   }
 
@@ -89,7 +88,7 @@ class Builder {
       put,
       value: isTyped(key) ? await key.encode(value) : (value as Bytes),
     });
-    return this.#add(build, true);
+    return this.#add(build, put);
   }
 
   get(key: Bytes | TypedKey<unknown>, ...extra: unknown[]): Builder {
@@ -100,17 +99,17 @@ class Builder {
       const [pair] = result.kvs;
       return pair !== undefined && isTyped(key) ? key.decode(pair.value) : pair;
     };
-    return this.#add(() => ({ get }), false, read);
+    return this.#add(() => ({ get }), undefined, read);
   }
 
   range(key: Bytes, options?: object): Builder {
-    return this.#add(() => ({ ...optionsOf(options), get: key }), false);
+    return this.#add(() => ({ ...optionsOf(options), get: key }), undefined);
   }
 
   delete(key: AnyKey, options?: object): Builder {
     const deleted = this.#keyOf(key);
     const build = (): Operation => ({ ...optionsOf(options), delete: deleted });
-    return this.#add(build, true);
+    return this.#add(build, deleted);
   }
 
   otherwise(build: (branch: Builder) => unknown): Builder {
@@ -128,17 +127,29 @@ class Builder {
     const build = (steps: readonly Step[]) => Promise.all(steps.map((step) => step.build()));
     checkOptions('txn', options, CALL_FIELDS);
     const signal = options?.signal;
-    const tests = Promise.all(conditions.map((test) => test(options)));
-    const parts = Promise.all([tests, build(success), build(failure)]);
-    const send = ([tested, then, otherwise]: Awaited<typeof parts>): Promise<TxnReply> => {
+    const prepare = (awaitWritesOf?: AwaitWritesOf) => {
+      const read: ReadKey = async (key) => {
+        await awaitWritesOf?.(key);
+        return await this.#client.get(key, options);
+      };
+      const tests = Promise.all(conditions.map((test) => test(read)));
+      return Promise.all([tests, build(success), build(failure)]);
+    };
+    const send = ([tested, then, otherwise]: Awaited<
+      ReturnType<typeof prepare>
+    >): Promise<TxnReply> => {
       // The key of a lost holder can still exist with its token, for example after a restore.
       const lost = holders.filter((holder) => holder.lost?.aborted === true);
       const when = [...tested.flat(), ...lost.map(({ key }) => ({ key, createRevision: 0 }))];
       return this.#client.txn({ when, then, otherwise }, options);
     };
-    const reply = [...success, ...failure].some(({ isWrite }) => isWrite)
-      ? await writeWhenPrepared(this.#client, signal, parts, send)
-      : await send(await unlessAborted(signal, parts));
+    const keys = [...success, ...failure]
+      .map(({ written }) => written)
+      .filter((key) => key !== undefined);
+    const reply =
+      keys.length > 0
+        ? await writeWhenPrepared(this.#client, options ?? {}, keys, prepare, send)
+        : await send(await unlessAborted(signal, prepare()));
     const { succeeded, revision } = reply;
     const steps = succeeded ? success : failure;
     const reading = Promise.all(reply.results.map((each, at) => steps[at]!.read(each)));
@@ -148,10 +159,10 @@ class Builder {
 
   #add(
     build: Step['build'],
-    isWrite: boolean,
+    written: Step['written'],
     read: Step['read'] = ({ result }) => result,
   ): Builder {
-    return this.#with({ success: [...this.#parts.success, { build, read, isWrite }] });
+    return this.#with({ success: [...this.#parts.success, { build, read, written }] });
   }
 
   #with(changed: Partial<Parts>): Builder {

@@ -26,9 +26,10 @@ import { checkPassword } from '../../base/passwords/check-password.ts';
 import type { Passwords } from '../../base/passwords/passwords.ts';
 import { spanOf } from '../requests/key-requests.ts';
 import type { SendRequest } from '../routing/send-request.ts';
+import { writeWhenPrepared } from './prepared-write.ts';
 
-/** Creates the client's user and role methods. */
-export function authRequests(send: SendRequest): AuthRequests {
+/** Creates the client's user and role methods. @param client has the runtime that orders writes */
+export function authRequests(send: SendRequest, client: object = {}): AuthRequests {
   const changeAuth = (body: AuthRequest, options: CallOptions = {}): Promise<AuthReply> =>
     send(options, () => ({ type: FrameType.Auth, body }));
   const queryAuth = (body: AuthQuery, options: CallOptions = {}): Promise<AuthQueryReply> =>
@@ -72,21 +73,30 @@ export function authRequests(send: SendRequest): AuthRequests {
       const { permissions, filtersRanges } = reply;
       return { ...headerOf(reply), permissions, filtersRanges };
     },
-    ...userChanges(changeAuth, hashPassword),
+    ...userChanges(client, changeAuth, hashPassword),
     ...roleChanges(changeAuth),
   };
 }
 
-function userChanges(change: AuthRequests['changeAuth'], hash: AuthRequests['hashPassword']) {
+function userChanges(
+  client: object,
+  change: AuthRequests['changeAuth'],
+  hash: AuthRequests['hashPassword'],
+) {
   return {
-    addUser: async (user, options = {}) => {
-      const passwordHash = options.password === undefined ? '' : await hash(options.password);
-      return change({ action: AuthAction.UserAdd, user, passwordHash }, options);
+    addUser: (user, options = {}) => {
+      const { password } = options;
+      const prepare = async () => (password === undefined ? '' : await hash(password));
+      return writeWhenPrepared(client, options, [], prepare, (passwordHash) =>
+        change({ action: AuthAction.UserAdd, user, passwordHash }, options),
+      );
     },
     deleteUser: (user, options) => change({ action: AuthAction.UserDelete, user }, options),
-    setPassword: async (user, password, options) => {
-      const passwordHash = await hash(password);
-      return change({ action: AuthAction.UserPassword, user, passwordHash }, options);
+    setPassword: (user, password, options = {}) => {
+      const prepare = () => hash(password);
+      return writeWhenPrepared(client, options, [], prepare, (passwordHash) =>
+        change({ action: AuthAction.UserPassword, user, passwordHash }, options),
+      );
     },
     grantRole: (user, role, options) =>
       change({ action: AuthAction.UserGrantRole, user, role }, options),

@@ -4,9 +4,10 @@
  * without one, such as a mock, gets the system clock and never sees a restore.
  */
 
+import { REQUEST_TIMEOUT_MS } from '../../../include/rpc.ts';
 import { type Clock, createSystemClock } from '../../base/clock.ts';
 import { createRandom, generateSeed, type Random } from '../../base/random.ts';
-import type { Reservation } from '../routing/write-order.ts';
+import { type Reservation, UNORDERED } from '../routing/write-order.ts';
 
 /** The property of a client that holds its Runtime. */
 export const RUNTIME: unique symbol = Symbol.for('kvorum.clientRuntime');
@@ -27,8 +28,10 @@ export type Runtime = {
   readonly cleanUps: Set<Promise<void>>;
   /** True if writes take effect in the order of the calls. */
   readonly ordersWrites: boolean;
-  /** Keeps a place in that order. */
-  readonly reserve: () => Reservation;
+  /** Keeps a place in that order, for writes that may put these keys, which include any prefix. */
+  readonly reserve: (keys: readonly Buffer[]) => Reservation;
+  /** The timeout of a call that sets none. */
+  readonly requestTimeoutMs: number;
   /** The namespace's prefix, as Latin-1. */
   readonly prefix: string;
 };
@@ -48,7 +51,8 @@ export function runtimeOf(client: object): Runtime {
     closed: never,
     cleanUps: new Set(),
     ordersWrites: false,
-    reserve: () => (start) => start(),
+    reserve: () => UNORDERED,
+    requestTimeoutMs: REQUEST_TIMEOUT_MS,
     prefix: '',
   };
   return fallback;

@@ -47,7 +47,15 @@ export function deadlineError(
 export function unpreparedError(): KvorumError {
   const reason =
     'context deadline exceeded: an earlier write of this client is still waiting for its codec, ' +
-    'its schema or the read of a value that it compares; it did not take effect';
+    'its schema, a password hash or the read of a value that it compares; it did not take effect';
+  return new KvorumError(ErrorCode.DeadlineExceeded, reason);
+}
+
+/** Returns the error for a comparison that has waited for earlier writes until its deadline. */
+export function unreadError(): KvorumError {
+  const reason =
+    'context deadline exceeded: the transaction compares a value, and an earlier write of this ' +
+    'client is still in progress; it did not take effect';
   return new KvorumError(ErrorCode.DeadlineExceeded, reason);
 }
 

@@ -65,6 +65,10 @@ export type Turn<LinkType> = {
   newer: Turn<LinkType> | undefined;
   /** Ascends along the order. Infinity until the write is first sent. */
   position: number;
+  /** The keys that a reservation's writes may put. */
+  readonly keys: readonly Buffer[] | undefined;
+  /** Called once this write and all earlier ones are done. */
+  onDrained: (() => void)[] | undefined;
 };
 
 /**

@@ -28,7 +28,7 @@ import { type ChannelOptions, Dispatcher } from './dispatcher.ts';
 import type { Endpoint } from './endpoint.ts';
 import type { Nodes } from './known-nodes.ts';
 import { Link, type LinkCall, type LinkOwner } from './link.ts';
-import type { Reservation } from './write-order.ts';
+import { type Reservation, UNORDERED } from './write-order.ts';
 
 /** Watch IDs range from 1 to this value. */
 const WATCH_ID_MAX = 0xffff_ffff;
@@ -85,8 +85,8 @@ export class Channel<Known extends Nodes = Nodes> implements LinkOwner {
   }
 
   /** Keeps a place in the order of writes. */
-  readonly reserve = (): Reservation =>
-    this.options.ordersWrites ? this.dispatcher.order.reserve() : (start) => start();
+  readonly reserve = (keys: readonly Buffer[]): Reservation =>
+    this.options.ordersWrites ? this.dispatcher.order.reserve(keys) : UNORDERED;
 
   /** Repeats the login on every connection. Requests wait for it. */
   logIn(): void {

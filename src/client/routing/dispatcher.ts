@@ -293,6 +293,7 @@ export class Dispatcher<Known extends Nodes = Nodes> {
 
   /** Handles a due call: fails it at its deadline, retries it, or probes the node's status. */
   #handleDue(call: LinkCall, nowMs: number): void {
+    this.order.restartTimeout(call);
     const deadlineMs = call.startedMs + call.timeoutMs;
     const awaited = call.state === CallState.Held ? (this.order.oldest ?? call) : call;
     const isWaiting = awaited.state === CallState.Waiting;

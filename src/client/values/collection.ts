@@ -118,7 +118,8 @@ function writeMethods<T>(
       const typed = at(name);
       const known = knownOptions('put', options, WRITE_FIELDS);
       const put = (bytes: Buffer) => client.put(typed.key, bytes, known);
-      const { revision } = await writeWhenPrepared(client, known.signal, typed.encode(value), put);
+      const encode = () => typed.encode(value);
+      const { revision } = await writeWhenPrepared(client, known, [typed.key], encode, put);
       return { revision };
     },
     create: async (name, value, options) => {
@@ -126,7 +127,8 @@ function writeMethods<T>(
       const known = knownOptions('create', options, WRITE_FIELDS);
       const create = (bytes: Buffer) =>
         client.compareAndSwap(typed.key, { absent: true }, bytes, known);
-      return (await writeWhenPrepared(client, known.signal, typed.encode(value), create)).succeeded;
+      const encode = () => typed.encode(value);
+      return (await writeWhenPrepared(client, known, [typed.key], encode, create)).succeeded;
     },
     delete: async (name, options) => {
       const { key } = at(name);

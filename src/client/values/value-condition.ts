@@ -6,20 +6,23 @@
  * the value. The stored text itself matches too.
  */
 
-import type { Bytes, CallOptions, Client, Condition } from '../../../include/client.ts';
+import type { Bytes, Condition } from '../../../include/client.ts';
 import type { TypedKey } from '../../../include/client-values.ts';
+import type { KeyValue } from '../../../include/kvstore.ts';
 import { invalidArgument, TYPES } from '../requests/argument-checks.ts';
 import { toBuffer } from '../requests/key-requests.ts';
 import { isSameValue } from './json-values.ts';
 
 const INVALID = Symbol('invalid');
 
+/** Reads a key as it is at the transaction's place among the client's writes. */
+export type ReadKey = (key: Bytes) => Promise<KeyValue | undefined>;
+
 /** Returns the conditions that all hold if `condition`, whose value is not encoded, holds. */
 export async function valueConditions(
-  client: Client,
   typed: TypedKey<unknown>,
   condition: Condition,
-  call: CallOptions | undefined,
+  read: ReadKey,
 ): Promise<Condition[]> {
   const { operator = '=' } = condition;
   const value: unknown = condition.value;
@@ -42,7 +45,7 @@ export async function valueConditions(
       encoded === undefined || isPlainData(value) || encoded.equals(await typed.encode(decoded))
     );
   };
-  const stored = (await client.get(typed.key, call))?.value;
+  const stored = (await read(typed.key))?.value;
   const isMatch = stored && (raw?.equals(stored) || (await means(stored)));
   const forms = [isMatch && stored, encoded, isRawValid && raw].filter(Buffer.isBuffer);
   if (forms.length === 0) await encoding; // throws why the value is invalid

@@ -1,6 +1,8 @@
-/** A write that first encodes its value or gets a lease keeps the place of its call. */
+/** A write that first encodes, reads or gets a lease keeps the place of its call. */
 
 import t from 'tap';
+import { createSystemClock } from '../../../../src/base/clock.ts';
+import { connectIn } from '../../../../src/client/connect.ts';
 import { connect } from '../../../../src/kvorum.ts';
 import { clusterFor } from '../../../support/test-cluster.ts';
 
@@ -68,6 +70,77 @@ t.test('later writes wait for a slow codec, until it fails', async (t) => {
   await t.rejects(failing, /no encoding/);
   await last;
   t.match(await client.get('slow'), { version: 1, value: Buffer.from('third') });
+});
+
+t.test('the wait behind a row of prepared writes does not use up a timeout', async (t) => {
+  const system = createSystemClock();
+  let skippedMs = 0;
+  const clock = { ...system, nowMs: () => system.nowMs() + skippedMs };
+  const own = connectIn({ clock }, { endpoints, requestTimeoutMs: 600_000 });
+  t.teardown(() => own.close());
+  const row = [1, 2, 3].map(() => {
+    const { promise, resolve } = Promise.withResolvers<string>();
+    const slow = own.collection('', { encode: () => promise, decode: String });
+    return { resolve, written: slow.put('row', '') };
+  });
+  const json = own.json('');
+  const put = own.put('row', ' 1');
+  const swap = own.transaction().when(json.at('row'), { value: 1 }).put('row', '2').commit();
+  for (const { resolve, written } of row) {
+    const late = own.put('late', '', { timeoutMs: 1 });
+    skippedMs += 400_000;
+    // This failure shows that the client has checked all deadlines.
+    await t.rejects(late, /waiting for its codec/);
+    resolve('0');
+    await written;
+  }
+  await t.resolves(put);
+  t.match(await swap, { succeeded: true });
+});
+
+t.test('a typed comparison sees every earlier write of its key', async (t) => {
+  const space = client.namespace('n/');
+  const key = space.json('').at('key');
+  const spaced = '{ "b": 2, "a": 1 }';
+  const value = { a: 1, b: 2 };
+  for (const [name, write] of Object.entries(WRITES)) {
+    if (name === "a namespace's put") continue;
+    for (const [operator, between] of [
+      ['=', 0],
+      ['!=', 0],
+      ['=', 300],
+    ] as const) {
+      await client.put('n/key', '0');
+      const writes = [write('n/key', spaced)];
+      for (let count = 0; count < between; count += 1) writes.push(client.put('other', ''));
+      const { succeeded } = await space
+        .transaction()
+        .when(key, { value, operator })
+        .put('seen', '')
+        .commit();
+      t.equal(succeeded, operator === '=', `${name}, ${operator}, after ${between} other writes`);
+      await Promise.all(writes);
+    }
+  }
+});
+
+t.test('a typed comparison waits only for writes of its key, and not for ever', async (t) => {
+  const encoded = Promise.withResolvers<string>();
+  const read = Promise.withResolvers<void>();
+  await client.put('free', 'stored');
+  const slow = client.collection('', { encode: () => encoded.promise, decode: String });
+  const noticed = client.collection('', { encode: String, decode: () => read.resolve() });
+  const held = slow.put('held', '');
+  const stuck = client.transaction().when(client.json('').at('held'), { value: 1 }).delete('held');
+  await t.rejects(stuck.commit({ timeoutMs: 1 }), /earlier write.*still in progress.*did not take/);
+  const free = client
+    .transaction()
+    .when(noticed.at('free'), { value: 1 as never })
+    .delete('free')
+    .commit();
+  await read.promise;
+  encoded.resolve('');
+  await Promise.all([held, free]);
 });
 
 t.test('a write whose lease is not granted fails with the error of the grant', async (t) => {

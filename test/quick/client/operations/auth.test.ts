@@ -19,16 +19,25 @@ t.test('a user is added with a bcrypt password hash, in a deduplicated write', a
   await t.rejects(client.hashPassword('x'.repeat(73)), { code: ErrorCode.PasswordTooLong });
 });
 
-t.test('enableAuth keeps its place among the writes', async (t) => {
+t.test('a change that needs a hash or a secret keeps its place among the writes', async (t) => {
   const node = await startFakeNode(0, ({ reply }) =>
     reply({ type: FrameType.Auth, body: headerOf(0) }),
   );
-  const client = connectTo(t, [node]);
+  const client = connectTo(t, [node], { requestTimeoutMs: 60_000 });
 
-  await Promise.all([client.enableAuth(), client.disableAuth()]);
+  await Promise.all([
+    client.enableAuth(),
+    client.disableAuth(),
+    client.addUser('ann', { password: 'first' }),
+    client.grantRole('ann', 'app'),
+    t.rejects(client.setPassword('ann', 'x'.repeat(73)), { code: ErrorCode.PasswordTooLong }),
+    client.setPassword('ann', 'second'),
+    client.deleteUser('ann'),
+  ]);
+  const { Enable, Disable, UserAdd, UserGrantRole, UserPassword, UserDelete } = AuthAction;
   t.same(
     node.requests.map((request) => request.type === FrameType.Auth && request.body.action),
-    [AuthAction.Enable, AuthAction.Disable],
+    [Enable, Disable, UserAdd, UserGrantRole, UserPassword, UserDelete],
   );
 });
 
