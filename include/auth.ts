@@ -74,14 +74,17 @@ export const TOKEN_DIGEST_BYTES = 32;
 /** Bytes of the secret with which gateways authenticate to other members. */
 export const CLUSTER_SECRET_BYTES = 32;
 
+/** The `authRevision` of a certificate's user, which no change of a password makes too old. */
+export const CERTIFICATE_REVISION: number = Number.MAX_SAFE_INTEGER;
+
 // ---- principals ----
 
 /** An authenticated user. */
 export type Identity = {
   readonly user: string;
   /**
-   * The store's auth revision (AuthStatus.revision) when the user authenticated, at least 1. If
-   * each request is authenticated by a token or certificate, it is the revision at that request.
+   * The store's auth revision (AuthStatus.revision) when the user authenticated, at least 1. For a
+   * token it is the revision at each request, and for a certificate CERTIFICATE_REVISION.
    *
    * If the user was recreated or the password changed since then, requests fail with
    * AuthOldRevision and the user must log in again. Other changes take effect without a new login.

@@ -71,8 +71,7 @@ export type TokenBearer = { readonly token: string };
  * The principal that a gateway acts for: a user that it has authenticated, a token's owner, or the
  * cluster itself. For an anonymous client, it sends no principal or an empty user name.
  *
- * `authRevision` is 0 for a user who is authenticated on each request. The node then uses its auth
- * revision at the time the request arrives.
+ * `authRevision` is 0 for a user that a certificate names. The node then uses CERTIFICATE_REVISION.
  */
 export type ForwardedPrincipal = Identity | TokenBearer | typeof CLUSTER;
 

@@ -1,6 +1,7 @@
 /** etcd's Watch service: streams on which clients create and cancel watches and get events. */
 
 import {
+  GrpcCode,
   statusOf,
   WATCH_REQUEST_BYTES,
   WATCH_WAITING_BYTES_MAX,
@@ -69,6 +70,12 @@ type Shared = {
 
 /** The objects of a waiting create request, beyond WATCH_REQUEST_BYTES. */
 export const CREATE_REQUEST_BYTES = 384;
+
+/** Unavailable makes etcd's client log in, open a new stream and resume its watches there. */
+const MUST_LOG_IN: ReturnType<typeof statusOf> = {
+  code: GrpcCode.Unavailable,
+  message: 'kvorum: authentication was enabled: log in and watch again',
+};
 
 /** The status for a client that queues too many requests behind a pending watch creation. */
 const TOO_MANY_QUEUED = statusOf(
@@ -214,6 +221,10 @@ class WatchCall implements Receiver<WatchRequest>, WatchOwner {
   }
 
   onFailed(watch: ServedWatch, error: KvorumError): void {
+    if (error.code === ErrorCode.UserEmpty) {
+      this.#call.end(MUST_LOG_IN);
+      return this.#close();
+    }
     this.#watches.delete(watch.id);
     const header = this.#node.headerAt(watch.revision);
     this.#send({ header, watch_id: watch.id, canceled: true, cancel_reason: reasonOf(error) });

@@ -7,7 +7,13 @@
  */
 
 import { randomBytes, timingSafeEqual } from 'node:crypto';
-import { AuthAction, CLUSTER, type Identity, type Principal } from '../../../include/kvstore.ts';
+import {
+  AuthAction,
+  CERTIFICATE_REVISION,
+  CLUSTER,
+  type Identity,
+  type Principal,
+} from '../../../include/kvstore.ts';
 import { Role } from '../../../include/node.ts';
 import {
   ErrorCode,
@@ -202,7 +208,7 @@ export class Authenticator {
   resolvePrincipal(claimed: Exclude<ForwardedPrincipal, { readonly token: string }>): Principal {
     if (claimed === CLUSTER) return CLUSTER;
     if (claimed.user === '') return undefined;
-    const authRevision = claimed.authRevision || this.#member.store.auth.status().revision;
+    const authRevision = claimed.authRevision || CERTIFICATE_REVISION;
     return { user: claimed.user, authRevision, isVouchedFor: claimed.isVouchedFor };
   }
 

@@ -5,7 +5,7 @@
  * the id is reused. A CANCEL that crosses the response therefore has no effect.
  */
 
-import type { Identity, Principal } from '../../../include/kvstore.ts';
+import { CERTIFICATE_REVISION, type Identity, type Principal } from '../../../include/kvstore.ts';
 import { NO_NODE, Role } from '../../../include/node.ts';
 import {
   ANONYMOUS,
@@ -108,17 +108,19 @@ export class ClientResponder implements Responder {
     this.audit = trail && new ConnectionAudit(trail, connection.remote);
   }
 
-  /** The principal: the logged-in user, else the client certificate's CN, else undefined. */
+  /**
+   * The principal: the logged-in user, else the client certificate's CN, else undefined. The CN
+   * counts while authentication is disabled too, because a request or a watch can outlast that.
+   */
   get principal(): Principal {
     if (this.identity !== undefined) return this.identity;
     if (this.mustLogInAgain) return undefined;
     const user = this.#certificateUser;
-    const { isEnabled, revision } = this.#member.store.auth.status();
-    if (user === '' || !isEnabled) return undefined;
-    return { user, authRevision: revision, isVouchedFor: false };
+    if (user === '') return undefined;
+    return { user, authRevision: CERTIFICATE_REVISION, isVouchedFor: false };
   }
 
-  /** The user for accounting. A certificate names one even while authentication is disabled. */
+  /** The user for accounting. */
   get user(): string {
     return this.identity?.user ?? this.#certificateUser;
   }

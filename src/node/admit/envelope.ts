@@ -44,11 +44,13 @@ export function serveEnvelope(
   // Until the member knows its users, it must distinguish the server's own requests from clients'.
   const isOwn = claimed === CLUSTER && responder.isGateway && !client.standing.knowsUsers;
   if (!isEnabled && !isOwn) {
+    // A request or a watch keeps its user, because authentication may be enabled before it ends.
+    const kept = responder.isGateway && named ? authenticator.resolvePrincipal(named) : undefined;
     // A follower keeps the claim, because the leader may have enabled authentication already.
     const isPlain =
       origin === undefined && (claimed === ANONYMOUS || member.raft.role === Role.Leader);
-    const anonymous = isPlain ? responder : responder.onBehalfOf(undefined, origin, claimed);
-    return serveFrame(client, anonymous, type, id, buffer, bodyStart, end);
+    const as = isPlain && !kept ? responder : responder.onBehalfOf(kept, origin, claimed);
+    return serveFrame(client, as, type, id, buffer, bodyStart, end);
   }
   // The gateway must log in first, whatever principal and origin the envelope claims.
   if (!responder.isGateway) {

@@ -51,7 +51,7 @@ export class ClientWatches {
   readonly #isGateway: () => boolean;
   /** Whether the stream is included in `metrics.watchStreams`. */
   #isCounted = false;
-  /** The principal of each watch. Watches created while auth was disabled have no entry. */
+  /** The principal of each watch. Anonymous watches have no entry. */
   readonly #principals: Map<number, Principal> = new Map();
   /** Watches that were denied a delivery. They are cancelled when reauthorization reaches them. */
   readonly #denied: Map<number, ErrorCode> = new Map();
@@ -219,6 +219,8 @@ export class ClientWatches {
     const rejection = this.#denied.get(watchId);
     if (rejection !== undefined) return rejection;
     const keys = auth.status().isEnabled ? this.#stream?.keysOf(watchId) : undefined;
-    return keys === undefined ? 0 : checkWatch(auth, this.#principals.get(watchId), keys);
+    const denial = keys === undefined ? 0 : checkWatch(auth, this.#principals.get(watchId), keys);
+    // Until now no client could log in, so the owner may have a password that permits the watch.
+    return denial !== 0 && this.#authStatus?.isEnabled === false ? ErrorCode.UserEmpty : denial;
   }
 }

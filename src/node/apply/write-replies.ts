@@ -109,7 +109,7 @@ export class WriteReplies {
   settle(proposal: Proposal, outcome: Outcome): boolean {
     switch (outcome.kind) {
       case 'rejected':
-        proposal.responder.reject(proposal.id, outcome.code, this.#detailOf(outcome.code));
+        this.#reject(proposal, outcome.code);
         return true;
       case 'deleting':
         this.#deletions.push({ revision: outcome.revision, proposal });
@@ -192,6 +192,14 @@ export class WriteReplies {
     this.#options.metrics.proposalsFailed += 1;
     this.#options.member.redirect(responder, id);
   };
+
+  #reject({ responder, id, command }: Proposal, code: ErrorCode): void {
+    // An entry that was proposed before authentication was enabled names no user. Its retry will.
+    const isUnnamed = code === ErrorCode.UserEmpty && command.type !== FrameType.As;
+    if (isUnnamed && this.#options.store.auth.status().isEnabled)
+      responder.reject(id, ErrorCode.NoLeader, 'kvorum: authentication was just enabled: retry');
+    else responder.reject(id, code, this.#detailOf(code));
+  }
 
   #detailOf(code: ErrorCode): string | undefined {
     return code === ErrorCode.QuotaExceeded ? this.#options.store.quotas.rejection() : undefined;
