@@ -33,7 +33,7 @@ export type MemberTransportOptions = {
 /** A member's transport. `open` connects in the Client role. */
 export type MemberTransport = ClientTransport & {
   /**
-   * Set for a member, because a peer URL serves only members, and for a joining server whose peer
+   * Set for a member, because a peer URL and the cluster secret serve only members, and for a joining server whose peer
    * transport does not satisfy other nodes' TLS requirements for clients.
    */
   readonly memberRole: MemberRole | undefined;
@@ -51,7 +51,7 @@ export function openMemberTransport(
     openOwn !== undefined && address === own.host && port === own.port;
   const openPeer: OpenStream = (address, port) =>
     peers.open(address, port, isSecureAt?.(address, port));
-  const needsRole = asClient !== undefined || (nodeId !== NO_NODE && openOwn !== undefined);
+  const needsRole = asClient !== undefined || nodeId !== NO_NODE;
   return {
     open: (address, port) =>
       isOwn(address, port) ? openOwn!() : (asClient?.open ?? openPeer)(address, port),

@@ -28,6 +28,7 @@ import type { Timer } from '../../base/clock.ts';
 import { BCRYPT_COST, Passwords } from '../../base/passwords/passwords.ts';
 import { digestOf } from '../../model/token-digest.ts';
 import { encodeCommand } from '../../rpc/codecs/command.ts';
+import { checkTlsRole } from '../../rpc/connections/check-tls-role.ts';
 import type { Connection } from '../../rpc/connections/connection.ts';
 import type { AuditTrail } from '../audit/connection-audit.ts';
 import type { Jwt, VerifiedToken } from '../identity/jwt.ts';
@@ -38,6 +39,7 @@ import { NO_FLOW_CONTROL, type Responder } from '../respond/responder.ts';
 import type { ClientResponder } from './client-responder.ts';
 import { handleRead } from './handlers.ts';
 import { admitJoiner, configurationFor, type Joiner } from './joiner.ts';
+import { isFromMember } from './peer-port.ts';
 
 /** Random bytes in a token: 128 bits. */
 const TOKEN_RANDOM_BYTES = 16;
@@ -277,7 +279,8 @@ export class Authenticator {
   #admitGateway(responder: ClientResponder, id: number, secret: Buffer): void {
     const { auth } = this.#member.store;
     const isOwn = secretsMatch(secret, this.#options.gatewaySecret);
-    if (!isOwn && !secretsMatch(secret, auth.secret())) {
+    const isMember = !isOwn && this.#isMember(responder.connection);
+    if (!isOwn && !(isMember && secretsMatch(secret, auth.secret()))) {
       return responder.reject(id, ErrorCode.AuthFailed, undefined);
     }
     responder.isGateway = true;
@@ -291,6 +294,20 @@ export class Authenticator {
       token: '',
       secret: known ?? NO_SECRET,
     });
+  }
+
+  /**
+   * Returns whether a current member has opened a connection, at a port for peers. The cluster
+   * secret counts on no other, because a removed member still has it.
+   *
+   * @throws KvorumError CertificateRefused, if the id was unknown at the handshake and is another's
+   */
+  #isMember(connection: Connection): boolean {
+    const { hello, local, accepted, portTls: tls } = connection;
+    if (local !== undefined || !isFromMember(connection)) return false;
+    const hosts = this.#member.cluster.membership.hostsOf(hello!.nodeId);
+    checkTlsRole(hello!, accepted, { tls, hostsOf: () => hosts });
+    return hosts !== undefined;
   }
 
   /** The reply's header has the cluster id, so it is sent only if the joiner has a member. */

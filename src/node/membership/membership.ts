@@ -35,7 +35,7 @@ import type { Clock } from '../../base/clock.ts';
 import { voterRecords, zoneWarnings } from '../../model/placement.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import { hasCaughtUp } from '../peers/catch-up.ts';
-import { recordOf, wasRemoved, withInitialUrls } from '../peers/roster.ts';
+import { peerAddressesOf, recordOf, wasRemoved, withInitialUrls } from '../peers/roster.ts';
 import type { Successors } from '../peers/successors.ts';
 import type { Transport } from '../peers/transport.ts';
 import type { Versions } from '../peers/versions.ts';
@@ -117,6 +117,12 @@ export class Membership {
   /** Returns a member's record in the newest configuration, or undefined for a non-member. */
   record(id: NodeId): MemberRecord | undefined {
     return recordOf(this.#roster, id);
+  }
+
+  /** Returns the hosts of a member's peer URLs, or undefined if it is not a member. */
+  hostsOf(id: NodeId): string[] | undefined {
+    const record = recordOf(withInitialUrls(this.#roster, this.#options.roster), id);
+    return record && peerAddressesOf(record).map(({ address }) => address);
   }
 
   /** Updates the transport's peers. Call it whenever the configuration may have changed. */
@@ -203,6 +209,7 @@ export class Membership {
     for (const { responder, id } of this.#take((waiting) => waiting.index <= index)) {
       responder.reject(id, ErrorCode.LeaderChanged, undefined);
     }
+    this.#options.transport.dropRemoved();
   }
 
   /** Calls `onRemoved` if the applied configuration shows that this member was removed. */

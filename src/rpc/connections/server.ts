@@ -290,6 +290,13 @@ export class Server {
       if (!this.#options.wasRemoved(peerId)) continue;
       connection.reject(new KvorumError(ErrorCode.MemberRemoved));
     }
+    // These have logged in with the cluster secret. Their requests are retried at other members.
+    for (const connection of [...this.#connections]) {
+      const { role, nodeId = NO_NODE } = connection.hello ?? {};
+      if (role !== ConnectionRole.Member || nodeId === NO_NODE) continue;
+      if (this.#options.wasRemoved(nodeId))
+        connection.reject(new KvorumError(ErrorCode.MemberRemoved));
+    }
   }
 
   /**

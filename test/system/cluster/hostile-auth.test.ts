@@ -28,10 +28,11 @@ import { writeRequest } from '../../../src/rpc/codecs/request.ts';
 import { createCluster } from '../../support/cluster/processes.ts';
 import { freePorts } from '../../support/free-ports.ts';
 import { responseTo } from '../../support/http-client.ts';
-import { addUser, enableAuth } from '../../support/node/admit/auth-fixture.ts';
+import { addUser, CLUSTER_SECRET, enableAuth } from '../../support/node/admit/auth-fixture.ts';
 import { CLIENT_HELLO, RawClient } from '../../support/rpc/raw-client.ts';
 import { SAMPLES } from '../../support/rpc/samples.ts';
 import { createAuthority, type Issued } from '../../support/tls/authority.ts';
+import { until } from '../../support/wait.ts';
 
 t.setTimeout(240_000);
 
@@ -196,6 +197,27 @@ t.test('a client without the cluster secret cannot act as a gateway', async (t) 
   const codes = client.frames.slice(1).map(({ body }) => decodeError(body, 0, body.length).code);
   t.strictSame(codes, [ErrorCode.UserEmpty, ErrorCode.AuthFailed, ErrorCode.UserEmpty]);
   await client.close();
+});
+
+t.test('a connection cannot wait for its id to become that of another host', async (t) => {
+  const client = new RawClient(
+    knock(nativePorts[0]!, { own: server, serverName: PEER_SERVER_NAME }),
+  );
+  t.teardown(() => client.close());
+  client.write((writer) => writeHello(writer, helloOf(ConnectionRole.Member, 3)));
+  await client.heard(1);
+  const [port = 0] = await freePorts(1);
+  await root.addMember({ address: '127.0.0.2', port, isLearner: true });
+  t.teardown(() => root.removeMember(3));
+  const statuses = await Promise.all(endpoints.map((endpoint) => root.status({ endpoint })));
+  const commitIndex = Math.max(...statuses.map((status) => status.commitIndex));
+  await until(
+    async () => (await root.status({ endpoint: endpoints[0]! })).lastIndex >= commitIndex,
+  );
+  const body = { method: LoginMethod.Gateway, secret: CLUSTER_SECRET } as const;
+  client.write((writer) => writeRequest(writer, 1, { type: FrameType.Login, body }));
+  await client.heard(2);
+  t.equal(client.lastError?.code, ErrorCode.CertificateRefused);
 });
 
 t.test('a certificate identifies a user on client connections only', async (t) => {

@@ -25,7 +25,7 @@ import { GrowingCluster } from '../../../support/node/growing-cluster.ts';
 
 /** Starts three voters. Elections are slow, so that node 0 leads until a test changes that. */
 async function start(t: Test): Promise<GrowingCluster> {
-  const cluster = await GrowingCluster.start(t, { electionMs: 5_000 });
+  const cluster = await GrowingCluster.start(t, { electionMs: 5_000, secret: GATEWAY_SECRET });
   const client = cluster.client([0]);
   await cluster.addVoter(client);
   await cluster.addVoter(client);

@@ -17,8 +17,11 @@ const COST = 4;
 /** The password of all test users. */
 export const PASSWORD = 'geheim';
 
-/** The secret with which gateways log in after `enableAuth`. */
+/** A secret for a node's own gateways. */
 export const GATEWAY_SECRET = '\x07'.repeat(32);
+
+/** The secret with which members log in to each other after `enableAuth`. */
+export const CLUSTER_SECRET: Buffer = Buffer.alloc(32, 8);
 
 /** Adds a user, and a role of the same name that may read and write from `key` to `end`. */
 export async function addUser(root: Client, user: string, key = '', end = ''): Promise<void> {
@@ -52,7 +55,7 @@ export async function enableAuth(
   const anonymous = clientOf(t, endpoints, how);
   await anonymous.changeAuth({ action: AuthAction.RoleAdd, role: ROOT }).catch(() => {});
   await addUser(anonymous, ROOT);
-  await anonymous.changeAuth({ action: AuthAction.Enable, secret: Buffer.from(GATEWAY_SECRET) });
+  await anonymous.changeAuth({ action: AuthAction.Enable, secret: CLUSTER_SECRET });
   return clientOf(t, endpoints, { ...how, user: ROOT, password: PASSWORD });
 }
 

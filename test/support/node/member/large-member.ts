@@ -149,7 +149,7 @@ export class LargeMember {
 
   /** Starts and fills a member, which is removed when the test ends. */
   static async start(t: Test): Promise<LargeMember> {
-    const lone = await LoneMember.start(t, { clock: workClock() });
+    const lone = await LoneMember.start(t, { clock: workClock(), secret: GATEWAY_SECRET });
     await addUser(await enableAuth(t, [lone.endpoint]), USER, '/app/', '/app0');
     const large = new LargeMember(t, lone);
     large.#gateway = await large.connect();
