@@ -7,7 +7,8 @@
  *          --- Synced --->                 the follower commits once its own write is synced
  *
  * The leader announces its sync only to a follower whose client waits: for a write that it has
- * forwarded, or for a read that must cover such a write.
+ * forwarded, or for a read that must cover such a write. A leader with read leases announces
+ * nothing, because its reads would wait for the round trip that the lease is meant to save.
  *
  * Invariant: no member has committed an entry of a leader's term beyond that leader's
  * committedBound. Reads therefore use that index (read-index.ts).
@@ -88,5 +89,5 @@ export function isMajorityWith(raft: Raft, follower: Progress): boolean {
 
 function mayAnnounce(raft: Raft, follower: Progress): boolean {
   assert(raft.role === Role.Leader, 'only a leader announces its sync', raft.role);
-  return isMembershipSettled(raft) && isMajorityWith(raft, follower);
+  return raft.lease.promiseMs === 0 && isMembershipSettled(raft) && isMajorityWith(raft, follower);
 }

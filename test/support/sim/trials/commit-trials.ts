@@ -23,8 +23,11 @@ import { cutBetween, memberOf, once, type Trial } from './trial.ts';
 /** Long enough for a write to be answered, and too short for an election. */
 const ANSWER_MS = 100;
 
-/** No other client writes, so only the trial's read can reveal a lost write. */
-const QUIET = { load: { workers: 0 } };
+/**
+ * No other client writes, so only the trial's read can reveal a lost write. A leader with read
+ * leases would announce nothing.
+ */
+const QUIET = { load: { workers: 0 }, plan: { reads: 'quorum' } } as const;
 
 /** The trials of the commit at a follower. */
 export const COMMIT_TRIALS: readonly Trial[] = [
