@@ -7,7 +7,10 @@
  */
 
 /** The protocol version that introduced each feature. */
-const SINCE_VERSION = {};
+const SINCE_VERSION = {
+  /** A client does not take the reply to ALARM_LIST as proof that the node has every write. */
+  'early-alarm-list': 15,
+};
 
 /** Something that a protocol version added. */
 export type Feature = keyof typeof SINCE_VERSION;

@@ -1,7 +1,7 @@
 /**
  * Downloads a snapshot of one node's state over a dedicated connection, so that the bulk transfer
- * does not delay other requests. A linearizable read comes first, after which the node has every
- * acknowledged write. That read lists the alarms, so it also shows whether the node is corrupt.
+ * does not delay other requests. Two reads come first. The list of alarms shows whether the node is
+ * corrupt. After the linearizable list of members, the node has every acknowledged write.
  *
  * Reading pauses until the promise from `consume` settles, which applies backpressure to
  * the node. It also pings the node, and fails after SNAPSHOT_SILENCE_MAX_MS of silence.
@@ -47,7 +47,8 @@ import { SnapshotFileWriter } from './snapshot-file.ts';
 /** The ids of the requests on the connection. */
 const STATUS_ID = 1;
 const SAVE_ID = 2;
-const READ_ID = 3;
+const ALARMS_ID = 3;
+const MEMBERS_ID = 4;
 
 /** Milliseconds between attempts of the linearizable read, which an election makes fail. */
 const READ_RETRY_MS = 100;
@@ -203,8 +204,10 @@ class Download {
         this.#start(decodeSnapshotSizes(buffer, start, end));
       } else if (type === FrameType.SnapshotChunk) this.#chunk(buffer.subarray(start, end));
       else if (type === FrameType.Error) this.#handleError(id, decodeError(buffer, start, end));
-      else if (type === FrameType.Reply && id === READ_ID) {
+      else if (type === FrameType.Reply && id === ALARMS_ID) {
         this.#handleAlarms(decodeReply(FrameType.AlarmList, buffer, start, end).body);
+      } else if (type === FrameType.Reply && id === MEMBERS_ID) {
+        this.#requestSnapshot();
       } else if (type === FrameType.Reply && id === STATUS_ID) {
         this.#handleStatus(decodeReply(FrameType.Status, buffer, start, end).body);
       } else if (type === FrameType.Reply && id === SAVE_ID) {
@@ -232,13 +235,13 @@ class Download {
     else this.#read();
   }
 
-  /** The list of alarms is a linearizable read that every member serves itself. */
   #read(): void {
-    this.#request(READ_ID, { type: FrameType.AlarmList });
+    this.#request(ALARMS_ID, { type: FrameType.AlarmList });
   }
 
   #handleError(id: number, error: KvorumError): void {
-    if (id !== READ_ID || !NOT_CURRENT.has(error.code)) return this.fail(error);
+    const isRead = id === ALARMS_ID || id === MEMBERS_ID;
+    if (!isRead || !NOT_CURRENT.has(error.code)) return this.fail(error);
     const { clock } = this.#options;
     if (clock.nowMs() < this.#readDueMs) {
       this.#readTimer = clock.after(READ_RETRY_MS, () => this.#read());
@@ -252,7 +255,8 @@ class Download {
     const isCorrupt = alarms.some(
       ({ nodeId, kind }) => nodeId === own && kind === AlarmKind.Corrupt,
     );
-    if (!isCorrupt) return this.#requestSnapshot();
+    const body = { serializable: false };
+    if (!isCorrupt) return this.#request(MEMBERS_ID, { type: FrameType.MemberList, body });
     const what = 'the member has a CORRUPT alarm, so its data may be wrong';
     this.fail(new KvorumError(ErrorCode.CorruptCluster, this.#refusal(what)));
   }

@@ -18,6 +18,7 @@ import {
   type Redirect,
   type Reply,
   type RequestType,
+  supports,
 } from '../../../include/rpc.ts';
 import { isWriteType } from '../../rpc/codecs/command.ts';
 import { writeError, writeRedirect } from '../../rpc/codecs/connection.ts';
@@ -75,6 +76,8 @@ export class ClientResponder implements Responder {
   readonly audit: ConnectionAudit | undefined;
   /** The client has sent FORWARD. An in-process connection is forwarded without it. */
   wantsForwarding = false;
+  /** False for an older client, which lists the alarms to wait for all writes before a snapshot. */
+  readonly listsAlarmsEarly: boolean;
   readonly #forwarder: Forwarder | undefined;
   /** Passes on the leader's responses. They bypass the audit log, because the leader logs them. */
   readonly #relay: Forwarded['responder'] = {
@@ -97,6 +100,7 @@ export class ClientResponder implements Responder {
     this.#member = member;
     this.#parts = parts;
     this.#forwarder = forwarder;
+    this.listsAlarmsEarly = supports(hello?.version ?? 0, 'early-alarm-list');
     const isMember = hello?.role === ConnectionRole.Member && hello.nodeId !== NO_NODE;
     this.follower = isMember ? new FollowerConnection(member, connection, hello) : undefined;
     this.onProposed = this.follower?.onProposed;

@@ -152,8 +152,9 @@ function admit(
   if (isServedHere) {
     if (path === 'write') return member.writes.queue.add(responder, id, data, request as Write);
     if (path === 'direct') return handleDirect(client, responder, id, request as DirectRequest);
-    const confirmedIndex = client.responder.follower?.confirmedIndex();
-    return startRead(member, responder, id, request as ReadRequest, confirmedIndex);
+    const { follower, listsAlarmsEarly } = client.responder;
+    const read = request as ReadRequest;
+    return startRead(member, responder, id, read, follower?.confirmedIndex(), listsAlarmsEarly);
   }
   if (client.responder.forwarderToLeader() && member.cluster.membership.record(leader)) {
     const replyType = request.type === FrameType.Once ? request.command.type : request.type;

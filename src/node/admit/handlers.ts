@@ -60,6 +60,8 @@ export function handleRead(
  * Serves an admitted read: at once if it may be stale, otherwise once the leader is confirmed.
  *
  * @param confirmedIndex the read index, if the member that forwards the read has confirmed it
+ * @param listsAlarmsEarly false if the caller takes a list of alarms as proof that the store has
+ *   every acknowledged write
  */
 export function startRead(
   member: Member,
@@ -67,6 +69,7 @@ export function startRead(
   id: number,
   request: ReadRequest,
   confirmedIndex?: LogIndex,
+  listsAlarmsEarly = false,
 ): void {
   const { term } = member.raft;
   if (readsClientData(request)) countServed();
@@ -76,7 +79,11 @@ export function startRead(
   } else if (member.reads.count >= READS_WAITING_MAX) {
     responder.reject(id, ErrorCode.TooManyRequests, undefined);
   } else {
-    const read = { responder, id, request, term, receivedMs: member.options.clock.nowMs() };
+    const { type } = request;
+    const isEarly =
+      type === FrameType.LeaseKeepAlive || (type === FrameType.AlarmList && listsAlarmsEarly);
+    const receivedMs = member.options.clock.nowMs();
+    const read = { responder, id, request, term, receivedMs, isEarly };
     if (confirmedIndex === undefined) member.reads.add(read);
     else member.reads.addConfirmed(read, confirmedIndex);
     member.schedulePump();

@@ -219,8 +219,8 @@ export class Lessor {
 
   /**
    * Restores a lease's full TTL. The caller must know that this member is still the leader and that
-   * no committed, unapplied entry changes the lease. It must clear any checkpoint first (see
-   * `isCheckpointed`).
+   * no committed or announced entry that it has yet to apply changes the lease. It must clear any
+   * checkpoint first (see `isCheckpointed`).
    *
    * @returns the TTL in seconds, or 0 if the lease is gone or its expiry has been proposed
    */
@@ -242,12 +242,6 @@ export class Lessor {
   isCheckpointed(id: bigint): boolean {
     const lease = this.#find(id);
     return lease?.isCheckpointed === true && !lease.isExpiring;
-  }
-
-  /** Returns whether `renew` would succeed without a log entry. */
-  isRenewable(id: bigint): boolean {
-    const lease = this.#find(id);
-    return lease !== undefined && !lease.isExpiring && !lease.isCheckpointed;
   }
 
   /** Postpones the next checkpoint, which must not follow a proposed but unapplied clearing. */

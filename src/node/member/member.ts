@@ -184,6 +184,7 @@ export class Member implements MemberLoop {
           writes.proposer.proposeFor(responder, id, encodeCommand(command), command),
       },
       queue: this.reads,
+      raft: this.raft,
       applier: applying.applier,
       clock,
       metrics,

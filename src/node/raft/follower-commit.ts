@@ -14,10 +14,10 @@
  * committedBound. Reads therefore use that index (read-index.ts).
  */
 
-import type { LogIndex, NodeId } from '../../../include/node.ts';
+import type { Entry, LogIndex, NodeId } from '../../../include/node.ts';
 import { CoreMessageType, ProgressState, Role } from '../../../include/node.ts';
 import { assert } from '../../base/assert.ts';
-import { commitTo, lastIndexOf, termAt } from './log.ts';
+import { commitTo, entryAt, lastIndexOf, termAt } from './log.ts';
 import { createMessage, send } from './message.ts';
 import type { Progress } from './progress.ts';
 import { quorumValue } from './quorum.ts';
@@ -55,6 +55,15 @@ export function announceSync(raft: Raft, progress: Progress, wanted: LogIndex): 
 /** On a leader: returns the last entry that any member can have committed in this term. */
 export function committedBound(raft: Pick<Raft, 'log' | 'announcedIndex'>): LogIndex {
   return Math.max(raft.log.commitIndex, raft.announcedIndex);
+}
+
+/** Returns the entry at `index` if it is committed or announced, and in this member's memory. */
+export function announcedEntryAt(raft: Raft, index: LogIndex): Entry | undefined {
+  const { log, announcedIndex } = raft;
+  // A follower's later entries may be those of another leader.
+  const matchedIndex = raft.role === Role.Leader ? announcedIndex : raft.matchedIndex;
+  const lastIndex = Math.max(log.commitIndex, Math.min(announcedIndex, matchedIndex));
+  return index > log.startIndex && index <= lastIndex ? entryAt(log, index) : undefined;
 }
 
 /** On a follower: handles the leader's announcement that it has synced up to `index`. */

@@ -3,7 +3,7 @@
  * the store to apply it. Lease keep-alive and time-to-live requests count as reads, because only a
  * freshly confirmed leader may state how long a lease lives.
  *
- * A keep-alive may leave its round once that is granted, without waiting for the store.
+ * An early read may leave its round once that is granted, without waiting for the store.
  *
  * Reads that arrive between the starts of two rounds share the second one, and so its cost. The
  * Raft core decides when a round may start (raft/read-index.ts). A read that a follower has
@@ -19,7 +19,7 @@ import {
   type ReadPosition,
   type Term,
 } from '../../../include/node.ts';
-import { ErrorCode, FrameType, type Requests } from '../../../include/rpc.ts';
+import { ErrorCode, type FrameType, type Requests } from '../../../include/rpc.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { RequestWith } from '../../rpc/codecs/request-table.ts';
 import { isReadCovered } from '../raft/read-index.ts';
@@ -40,6 +40,8 @@ export type Read = {
   readonly term: Term;
   /** When it was received, on the member's clock. It times out MEMBER_TIMEOUT_MS later. */
   readonly receivedMs: number;
+  /** It waits only for the entries that change its result (pending-changes.ts). */
+  readonly isEarly?: boolean;
 };
 
 /** When a read's index was requested and granted, if it has reached those stages. */
@@ -54,8 +56,8 @@ type InFlight = { readonly term: Term; readonly requestedMs: number; reads: Read
 /** A granted round that waits for the store. */
 type Granted = Omit<Round, 'reads'> & {
   reads: readonly Read[];
-  /** It has keep-alives that `offerKeepAlives` has not offered yet. Undefined until checked. */
-  hasKeepAlives?: boolean;
+  /** It has early reads that `offerEarly` has not offered yet. Undefined until checked. */
+  hasEarly?: boolean;
 };
 
 /** The waiting reads of a member. */
@@ -164,26 +166,26 @@ export class ReadIndexQueue {
     return oldest;
   }
 
-  /** Returns whether keep-alives granted by `grantedByMs` are waiting and not yet offered. */
-  hasKeepAlives(grantedByMs: number): boolean {
+  /** Returns whether early reads granted by `grantedByMs` are waiting and not yet offered. */
+  hasEarly(grantedByMs: number): boolean {
     for (const round of this.#granted) {
       if (round.grantedMs > grantedByMs) break;
-      round.hasKeepAlives ??= round.reads.some(isKeepAlive);
-      if (round.hasKeepAlives) return true;
+      round.hasEarly ??= round.reads.some((read) => read.isEarly);
+      if (round.hasEarly) return true;
     }
     return false;
   }
 
   /**
-   * Offers each keep-alive of the granted rounds up to `index` once.
-   * @param respond returns whether it answered the keep-alive; if not, that stays in its round
+   * Offers each early read of the granted rounds up to `index` once.
+   * @param respond returns whether it answered the read; if not, that stays in its round
    */
-  offerKeepAlives(index: LogIndex, respond: (read: Read, round: Round) => boolean): void {
+  offerEarly(index: LogIndex, respond: (read: Read, round: Round) => boolean): void {
     for (const round of this.#granted) {
       if (round.index > index) return;
-      if (round.hasKeepAlives === false) continue;
-      round.hasKeepAlives = false;
-      const kept = round.reads.filter((read) => !isKeepAlive(read) || !respond(read, round));
+      if (round.hasEarly === false) continue;
+      round.hasEarly = false;
+      const kept = round.reads.filter((read) => !read.isEarly || !respond(read, round));
       this.#count -= round.reads.length - kept.length;
       round.reads = kept;
     }
@@ -221,10 +223,6 @@ export class ReadIndexQueue {
     const slot = this.#granted.findLastIndex((earlier) => earlier.index <= index) + 1;
     this.#granted.splice(slot, 0, round);
   }
-}
-
-function isKeepAlive({ request }: Read): boolean {
-  return request.type === FrameType.LeaseKeepAlive;
 }
 
 function removeExpired(

@@ -1,26 +1,26 @@
 /**
  * Decides when a member's reads are served, and measures them. serve-read.ts builds the responses.
  *
- * A linearizable read is served once the store has applied its round's read index. A keep-alive may
- * be served earlier, if no unapplied entry changes its lease. A serializable read never waits.
+ * A linearizable read is served once the store has applied its round's read index. A keep-alive or
+ * a list of alarms may be served earlier (pending-changes.ts). A serializable read never waits.
  */
 
 import type { Entry, LogIndex, ReadPosition } from '../../../include/node.ts';
 import { ErrorCode, FrameType } from '../../../include/rpc.ts';
 import type { Clock } from '../../base/clock.ts';
 import { unlessCorrupt } from '../../kvstore/halt-on-corruption.ts';
-import { NO_TERM } from '../leases/lessor.ts';
-import { PendingLeaseChanges } from '../leases/pending-lease-changes.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
+import { announcedEntryAt } from '../raft/follower-commit.ts';
+import type { Raft } from '../raft/raft.ts';
 import type { FlowControl, Responder } from '../respond/responder.ts';
 import { ClientHashes } from './client-hashes.ts';
 import { type ColdRead, ColdReads } from './cold-reads.ts';
+import { PendingChanges } from './pending-changes.ts';
 import { type Read, type ReadIndexQueue, type Round, UNTIMED } from './read-index-queue.ts';
-import { type ReadContext, serveKeepAliveEarly, serveLeaseList, serveRead } from './serve-read.ts';
+import { type ReadContext, serveEarly, serveLeaseList, serveRead } from './serve-read.ts';
 
 /** The committed entries that wait to be applied (apply/applier.ts). */
 type ApplyBacklog = {
-  readonly backlog: number;
   readonly canRun: boolean;
   entryAt(index: LogIndex): Entry | undefined;
 };
@@ -35,6 +35,7 @@ type ReadLatency = {
 export type ReadServerOptions = {
   readonly context: Omit<ReadContext, 'onResponded' | 'onTxn'>;
   readonly queue: ReadIndexQueue;
+  readonly raft: Raft;
   readonly applier: ApplyBacklog;
   readonly clock: Pick<Clock, 'nowMs'>;
   readonly metrics: NodeMetrics;
@@ -47,10 +48,10 @@ export type ReadServerOptions = {
 };
 
 /**
- * Milliseconds that a keep-alive waits for a backlog that is being applied. Skipping ahead means
+ * Milliseconds that an early read waits for a backlog that is being applied. Skipping ahead means
  * decoding that backlog twice, which is not worth it for a short one.
  */
-const KEEP_ALIVE_WAIT_MS = 50;
+const EARLY_WAIT_MS = 50;
 
 const END_OF_LOG: ReadPosition = { index: Number.POSITIVE_INFINITY, term: 0 };
 
@@ -60,7 +61,7 @@ export class ReadServer {
   readonly #options: ReadServerOptions;
   readonly #context: ReadContext;
   readonly #cold: ColdReads;
-  readonly #pendingLeases = new PendingLeaseChanges();
+  readonly #pending = new PendingChanges();
   /** The completed reads of the round that is being served. */
   readonly #completedReads: Read[] = [];
   #isServingRound = false;
@@ -125,7 +126,7 @@ export class ReadServer {
       this.#serveRound(round);
     }
     this.#cold.run(this.#serveCold);
-    const isScanning = unlessCorrupt(() => this.#serveKeepAlives(), false);
+    const isScanning = unlessCorrupt(() => this.#serveEarly(), false);
     return longReads.step() || isScanning;
   }
 
@@ -149,17 +150,19 @@ export class ReadServer {
     this.#completedReads.length = 0;
   }
 
-  /** Serves keep-alives that only wait for the store. Returns whether it needs another pump. */
-  #serveKeepAlives(): boolean {
-    const { queue, applier, clock } = this.#options;
-    const { store, lessor } = this.#context;
-    if (applier.backlog === 0 || lessor.term === NO_TERM) return false;
-    const waitMs = applier.canRun ? KEEP_ALIVE_WAIT_MS : 0;
-    if (!queue.hasKeepAlives(clock.nowMs() - waitMs)) return false;
-    const pending = this.#pendingLeases;
-    const hasMore = pending.scan(store.applied().index, (index) => applier.entryAt(index));
-    queue.offerKeepAlives(pending.scannedIndex, (read, round) =>
-      serveKeepAliveEarly(this.#context, read, round, pending),
+  /** Serves the early reads of granted rounds. Returns whether it needs another pump. */
+  #serveEarly(): boolean {
+    const { queue, raft, applier, clock } = this.#options;
+    const waitMs = applier.canRun ? EARLY_WAIT_MS : 0;
+    if (!queue.hasEarly(clock.nowMs() - waitMs)) return false;
+    const pending = this.#pending;
+    const hasMore = pending.scan(
+      raft.term,
+      this.#context.store.applied().index,
+      (index) => applier.entryAt(index) ?? announcedEntryAt(raft, index),
+    );
+    queue.offerEarly(pending.scannedIndex, (read, round) =>
+      serveEarly(this.#context, read, round, pending),
     );
     return hasMore;
   }

@@ -40,11 +40,11 @@ import { reportAlarms } from '../../model/alarms.ts';
 import { EncodedPairs } from '../../rpc/codecs/encoded-pairs.ts';
 import { listBytes } from '../../rpc/codecs/reply-parts.ts';
 import type { Lessor } from '../leases/lessor.ts';
-import type { PendingLeaseChanges } from '../leases/pending-lease-changes.ts';
 import type { V2Clock } from '../leases/v2-clock.ts';
 import type { FlowControl, Responder } from '../respond/responder.ts';
 import { authorize } from '../state-machine/authorize.ts';
 import type { LongReads } from './long-reads.ts';
+import type { PendingChanges } from './pending-changes.ts';
 import type { Read, Round } from './read-index-queue.ts';
 
 /** What serving reads needs from the member. */
@@ -136,20 +136,22 @@ function respond<Type extends RequestType>(
 }
 
 /**
- * Answers a keep-alive of a granted round before the store has reached the round's index, if it
- * succeeds and no unapplied entry changes its lease. Returns whether it did.
+ * Answers a keep-alive or a list of alarms before the store has reached its round's index, if no
+ * unapplied entry can change the result. Returns whether it did.
  */
-export function serveKeepAliveEarly(
+export function serveEarly(
   member: ReadContext,
   read: Read,
   round: Round,
-  pending: Pick<PendingLeaseChanges, 'has'>,
+  pending: Pick<PendingChanges, 'has'>,
 ): boolean {
+  const { lessor, store } = member;
   const { request, term } = read;
-  if (request.type !== FrameType.LeaseKeepAlive || member.lessor.term !== term) return false;
-  const { id } = request.body;
-  if (pending.has(id) || !member.lessor.isRenewable(id)) return false;
-  if (checkRead(member.store, read) !== 0) return false;
+  if (request.type === FrameType.LeaseKeepAlive) {
+    const { id } = request.body;
+    if (lessor.term !== term || pending.has(id) || lessor.isCheckpointed(id)) return false;
+  } else if (pending.has('alarms')) return false;
+  if (checkRead(store, read) !== 0) return false;
   serveRead(member, read, round);
   return true;
 }

@@ -53,7 +53,7 @@ export async function untilBackedUp(
   let index: number | undefined;
   for (;;) {
     // A linearizable read: the member that serves it has then applied every acknowledged write.
-    if (index === undefined) await unlessAborted(signal, client.alarms());
+    if (index === undefined) await unlessAborted(signal, client.members());
     const waitedSeconds = (clock.nowMs() - startMs) / 1_000;
     const nodes = await unlessAborted(signal, monitor.poll());
     if (nodes.every(({ sample }) => sample === undefined)) await checkPermission(client, signal);
