@@ -217,9 +217,11 @@ export class Network {
     const [first, ...otherListeners] = this.#openListeners();
     this.#tls = otherListeners.find((each) => each.tls?.peer)?.tls ?? first.tls;
     this.#dialer = new PeerDialer(tls, this.#options.openStream, { clock, log });
-    const forwarder = new Forwarder(member, member.applying.placed, (id, callbacks) =>
-      this.#dialLeader(id, callbacks),
-    );
+    const forwarder = new Forwarder(member, {
+      placed: member.applying.placed,
+      dial: (id, callbacks) => this.#dialLeader(id, callbacks),
+      onMismatch: (leader, index) => member.background.maintenance.handleMismatch(leader, index),
+    });
     this.#forwarder = forwarder;
     member.onApplied = () => forwarder.release();
     const gatewaySecret = secret === undefined ? undefined : Buffer.from(secret);

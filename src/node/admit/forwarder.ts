@@ -7,9 +7,12 @@
  * serializable reads and to watches that start at the current revision.
  *
  * If this member can commit a write by itself (raft/follower-commit.ts), the leader first names its
- * entry. A successful apply of that entry then answers the client, and the leader's response only
- * ends the request. That response remains the outcome in every other case: a rejection, an entry
- * that is lost or arrives in a snapshot, or one that is applied before the leader has named it.
+ * entry. A successful apply of that entry then answers the client, unless the leader's response has
+ * come first. That response remains the outcome in every other case: a rejection, an entry that is
+ * lost or arrives in a snapshot, or one that is applied before the leader has named it.
+ *
+ * The two results must be equal. If they differ, one of the stores is corrupt, and this member
+ * answers no write by itself until two results agree again.
  *
  * Limits: WRITES_WAITING_MAX requests and `heldWritesBytesMax`, beyond which the heaviest client
  * gets TooManyRequests. A response that is held for MEMBER_TIMEOUT_MS becomes TimedOut.
@@ -37,6 +40,15 @@ import {
   type Outcome,
   type Placed,
 } from './leader-connection.ts';
+import { digestOf } from './result-digest.ts';
+
+/** What a Forwarder needs apart from its member's loop. */
+export type ForwarderOptions = {
+  readonly placed: PlacedWrites;
+  readonly dial: LeaderConnectionOwner['dial'];
+  /** Called when this member's result of an entry differs from the leader's. */
+  readonly onMismatch: (leader: NodeId, index: LogIndex) => void;
+};
 
 /** A response that waits until this member has applied `index`. */
 type Held = {
@@ -56,15 +68,19 @@ export class Forwarder {
   readonly #connections = new Map<NodeId, LeaderConnection>();
   readonly #held = new Ring<Held>();
   readonly #placed: PlacedWrites;
+  readonly #onMismatch: ForwarderOptions['onMismatch'];
   readonly #bytesMax: number;
+  /** The last two results that were compared differed. */
+  #isInDoubt = false;
   #count = 0;
   #sizeBytes = 0;
   /** Runs only while there are requests. */
   #ticker: Timer | undefined;
   #onIdle: (() => void) | undefined;
 
-  constructor(member: MemberLoop, placed: PlacedWrites, dial: LeaderConnectionOwner['dial']) {
+  constructor(member: MemberLoop, { placed, dial, onMismatch }: ForwarderOptions) {
     this.#member = member;
+    this.#onMismatch = onMismatch;
     this.#placed = placed;
     this.#bytesMax = heldWritesBytesMax(member.options.limits);
     this.dial = dial;
@@ -122,30 +138,39 @@ export class Forwarder {
       leader,
       index,
       term,
-      isAnswered: false,
-      respond: (reply) => {
-        if (placed.isAnswered || this.#member.isCorrupt || reply.type !== forwarded.replyType)
-          return;
-        placed.isAnswered = true;
-        forwarded.responder.respond(forwarded.id, reply);
+      source: undefined,
+      digest: undefined,
+      onApplied: (result) => {
+        if (this.#member.isCorrupt) return;
+        placed.digest = digestOf(result);
+        if (placed.source !== undefined || this.#isInDoubt) return;
+        if ('code' in result || result.type !== forwarded.replyType) return;
+        placed.source = 'own';
+        forwarded.responder.respond(forwarded.id, result);
       },
     };
     forwarded.placed = placed;
     this.#placed.set(index, placed);
   }
 
-  /** Stops waiting for a write's entry. Returns whether its apply has answered the client. */
-  #unplace({ placed }: Forwarded): boolean {
+  /** Compares a write's two results. Returns whether its apply has answered the client. */
+  #unplace({ placed }: Forwarded, outcome: Outcome): boolean {
     if (placed === undefined) return false;
     // A later leader may have given the index to another write.
     if (this.#placed.get(placed.index) === placed) this.#placed.delete(placed.index);
-    return placed.isAnswered;
+    const expected = placed.digest === undefined ? undefined : digestOf(outcome);
+    if (expected !== undefined) {
+      this.#isInDoubt = expected !== placed.digest;
+      if (this.#isInDoubt) this.#onMismatch(placed.leader, placed.index);
+    }
+    return placed.source === 'own';
   }
 
   #receive(forwarded: Forwarded, outcome: Outcome, index: LogIndex): void {
-    if (!mayChangeState(forwarded, outcome) || this.#hasReached(index)) {
+        if (!mayChangeState(forwarded, outcome) || this.#hasReached(index)) {
       return this.#respond(forwarded, outcome);
     }
+    if (forwarded.placed !== undefined) forwarded.placed.source ??= 'leader';
     const deadlineMs = this.#member.options.clock.nowMs() + MEMBER_TIMEOUT_MS;
     this.#held.push({ forwarded, outcome, index, deadlineMs });
   }
@@ -169,7 +194,7 @@ export class Forwarder {
     const { responder, id, data } = forwarded;
     this.#count -= 1;
     this.#sizeBytes -= data.length;
-    if (!this.#unplace(forwarded)) {
+    if (!this.#unplace(forwarded, outcome)) {
       if ('code' in outcome) responder.reject(id, outcome.code, outcome.detail);
       else responder.respond(id, outcome);
     }

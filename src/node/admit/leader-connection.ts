@@ -58,8 +58,14 @@ export type Forwarded = {
   placed?: Placed;
 };
 
-/** The entry of a forwarded write, and whether its apply has answered the client. */
-export type Placed = PlacedWrite & { readonly index: LogIndex; isAnswered: boolean };
+/** The entry of a forwarded write. */
+export type Placed = PlacedWrite & {
+  readonly index: LogIndex;
+  /** The response that the client gets: whichever came first, or undefined before either. */
+  source: 'own' | 'leader' | undefined;
+  /** That of this member's own result, once it has one (result-digest.ts). */
+  digest: number | undefined;
+};
 
 /** The result of a forwarded request. */
 export type Outcome = Reply | { readonly code: ErrorCode; readonly detail: string };

@@ -49,7 +49,8 @@ export function outcomeOf(result: ApplyResult, isTxnDeleting = false): Outcome {
 export type PlacedWrite = {
   readonly leader: NodeId;
   readonly term: Term;
-  readonly respond: (reply: Reply) => void;
+  /** Receives the result of this member's own apply. */
+  readonly onApplied: (result: Reply | { readonly code: ErrorCode }) => void;
 };
 
 /** Such writes by the index of their entry. Their forwarder adds and removes them. */
@@ -129,17 +130,19 @@ export class WriteReplies {
     }
   }
 
-  /** Answers the forwarded write of an entry, if there is one and it has succeeded at once. */
+  /** Passes an entry's result to its forwarded write, if it has one and is complete at once. */
   settlePlaced({ index, term }: Entry, logged: LoggedCommand, outcome: Outcome): void {
     const placed = this.placed.get(index);
-    if (placed?.term !== term || outcome.kind !== 'done') return;
+    if (placed?.term !== term) return;
+    if (outcome.kind === 'rejected') placed.onApplied(outcome);
+    if (outcome.kind !== 'done') return;
     const { result } = outcome;
     const command = unwrapCommand(logged);
     if (isInternal(command)) return;
     // The client gets the same response as from the leader.
     const head = { ...this.#options.member.header(result.revision), nodeId: placed.leader };
     const body = handlerOf(command).reply(head, result);
-    if (body !== false) placed.respond({ type: command.type, body } as Reply);
+    if (body !== false) placed.onApplied({ type: command.type, body } as Reply);
   }
 
   /**

@@ -23,7 +23,7 @@ import type * as core from '../raft/raft.ts';
 import { Alarms } from './alarms.ts';
 import { AutoCompactor } from './auto-compaction.ts';
 import { BackgroundHash } from './background-hash.ts';
-import { type ClusterSecretOptions, ensureClusterSecret } from './cluster-secret.ts';
+import { ensureClusterSecret } from './cluster-secret.ts';
 import { Fitness } from './fitness.ts';
 import { HashCheck } from './hash-check.ts';
 import { QuotaCounter } from './quota-counter.ts';
@@ -31,6 +31,9 @@ import { QuotaLog } from './quota-log.ts';
 import { Repair } from './repair.ts';
 import { Scrub, type ScrubState } from './scrub.ts';
 import type { Throttle } from './throttle.ts';
+
+/** Milliseconds after a mismatch of results in which further ones start no checks. */
+const MISMATCH_GAP_MS = 10_000;
 
 /** What maintenance needs from its member. */
 export type MemberMaintenanceOptions = {
@@ -65,12 +68,13 @@ export class MemberMaintenance {
   readonly #scrub: Scrub;
   readonly #quotaCounter: QuotaCounter;
   readonly #quotaLog: QuotaLog;
-  readonly #secretOptions: ClusterSecretOptions;
+  readonly #options: MemberMaintenanceOptions;
+  #mismatchMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: MemberMaintenanceOptions) {
     const { quotaBytes, corruptCheckMs, autoCompaction: policy, scrubMs } = options.maintenance;
     const { raft, store, clock, proposer } = options;
-    this.#secretOptions = options;
+    this.#options = options;
     this.#alarms = new Alarms({ ...options, quotaBytes });
     this.fitness = new Fitness({ ...options, isCorrupt: () => this.#alarms.isCorrupt });
     this.#scrub = new Scrub({ ...options, scrubMs });
@@ -140,7 +144,7 @@ export class MemberMaintenance {
     this.#scrub.tick();
     this.#quotaCounter.tick();
     this.#quotaLog.tick();
-    ensureClusterSecret(this.#secretOptions);
+    ensureClusterSecret(this.#options);
   }
 
   /** Starts hashing the store when a HashCheck entry is applied. */
@@ -158,6 +162,21 @@ export class MemberMaintenance {
     this.#check.request();
   }
 
+  /**
+   * Handles an entry whose result here differs from the leader's. Either store may be the corrupt
+   * one, so both are checked, and the checks raise the alarm. If followers blamed themselves, one
+   * corrupt leader would leave no healthy majority for its repair.
+   */
+  handleMismatch(leader: NodeId, index: LogIndex): void {
+    const { clock, log, transport } = this.#options;
+    if (this.isCorrupt || clock.nowMs() - this.#mismatchMs < MISMATCH_GAP_MS) return;
+    this.#mismatchMs = clock.nowMs();
+    log.error('result differs from the leader', { leader, index });
+    this.#scrub.request();
+    const body = { nodeId: leader, kind: AlarmKind.Corrupt, action: AlarmAction.Raise };
+    transport.report(leader, { type: FrameType.AlarmSet, body });
+  }
+
   /** Handles a peer that is reachable again. */
   peerReconnected(): void {
     this.#check.peerReconnected();
@@ -168,8 +187,13 @@ export class MemberMaintenance {
   handleReport(from: NodeId, { type, body }: MemberReport): void {
     if (type === FrameType.HashReport) this.#check.handleReport(from, body);
     if (type === FrameType.Fitness) this.fitness.handleReport(from, body);
-    if (type !== FrameType.AlarmSet || body.nodeId !== from) return;
-    if (body.action === AlarmAction.Raise) this.#alarms.raise(body);
+    if (type !== FrameType.AlarmSet || body.action !== AlarmAction.Raise) return;
+    if (body.nodeId === from) this.#alarms.raise(body);
+    else if (body.nodeId === this.#options.raft.id && body.kind === AlarmKind.Corrupt) {
+      // The peer has found a mismatch, which proves nothing against this member yet.
+      this.#scrub.request();
+      this.#check.request();
+    }
   }
 }
 

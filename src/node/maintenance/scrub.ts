@@ -3,7 +3,7 @@
  * store records what a scrub finds, and Alarms reports it.
  *
  * A file that the start could not verify in time is scrubbed at once, and at full speed, because
- * clients already read it. The periodic scrubs are slow.
+ * clients already read it. So is a file that is suspect. The periodic scrubs are slow.
  */
 
 import { StoreCorruption } from '../../../include/kvstore.ts';
@@ -44,6 +44,8 @@ export class Scrub {
   #beginMs: number;
   #readBytes = 0;
   #count = 0;
+  /** Scrubs run at full speed until `#count` has reached this. */
+  #requestedCount = 0;
   #endedMs = 0;
   #pausedUntilMs = Number.NEGATIVE_INFINITY;
   #isRunning = false;
@@ -65,13 +67,25 @@ export class Scrub {
     if (!this.#isRunning && this.#isStepDue()) void this.#run();
   }
 
+  /** Verifies the whole file at full speed, unless scrubs are disabled. */
+  request(): void {
+    // A scrub in progress may have passed the page before it was damaged.
+    const isInProgress = this.#isRunning || this.#readBytes > 0;
+    this.#requestedCount = this.#count + (isInProgress ? 2 : 1);
+    if (!isInProgress) this.#beginMs = this.#options.clock.nowMs();
+  }
+
+  get #isRequested(): boolean {
+    return this.#count < this.#requestedCount;
+  }
+
   #isStepDue(): boolean {
     const { store, clock, scrubMs, isOpen } = this.#options;
     const nowMs = clock.nowMs();
     if (scrubMs === 0 || nowMs < this.#beginMs || nowMs < this.#pausedUntilMs) return false;
     if (!isOpen() || store.corruption() !== undefined) return false;
     const dueBytes = ((nowMs - this.#beginMs) / 1_000) * SCRUB_BYTES_PER_SECOND;
-    return !store.isVerified() || this.#readBytes <= dueBytes;
+    return this.#isRequested || !store.isVerified() || this.#readBytes <= dueBytes;
   }
 
   async #run(): Promise<void> {
@@ -101,6 +115,6 @@ export class Scrub {
     this.#count += 1;
     this.#endedMs = nowMs;
     this.#readBytes = 0;
-    this.#beginMs = nowMs + scrubMs;
+    this.#beginMs = nowMs + (this.#isRequested ? 0 : scrubMs);
   }
 }

@@ -461,6 +461,8 @@ export class SimNode {
       const line = `${event}${formatted.join('')}`;
       world.trace.note(host.name, line);
       if (EVENTS_COUNTED.includes(event)) world.counters.count(event);
+      // Checksums reveal all corruption here, so no write has a wrong result.
+      must(event !== 'result differs from the leader', 'members agree on a result', () => line);
       if (event.startsWith('alarm ')) this.#isAlarmed = event === 'alarm raised';
       if (event === 'sending a snapshot')
         this.options.safety.onSnapshotWanted(this.node!.member.raft, Number(fields.peer));

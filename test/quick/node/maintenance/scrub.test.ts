@@ -98,3 +98,17 @@ t.test('an interval of 0 disables scrubs', async (t) => {
   await createScrub(store, 0).run(1_000);
   t.equal(store.state.reads, 0);
 });
+
+t.test('a requested scrub reads the whole file at full speed', async (t) => {
+  const store = createStore(1_000);
+  const { scrub, events, run } = createScrub(store, 10_000);
+  scrub.request();
+  await run(TICK_MS);
+  t.equal(store.state.reads, 1_000);
+  await run(10_100);
+  t.ok(scrub.state.readBytes > 0, 'the periodic scrub has begun');
+  scrub.request();
+  await run(TICK_MS);
+  t.equal(store.state.reads, 3_000, 'that one ends, and another reads what it had passed');
+  t.equal(events.length, 3);
+});
