@@ -14,8 +14,10 @@
  * The two results must be equal. If they differ, one of the stores is corrupt, and this member
  * answers no write by itself until two results agree again.
  *
- * Limits: WRITES_WAITING_MAX requests and `heldWritesBytesMax`, beyond which the heaviest client
- * gets TooManyRequests. A response that is held for MEMBER_TIMEOUT_MS becomes TimedOut.
+ * Keep-alives have a lane of their own, because they could not pass the writes on a connection.
+ *
+ * Limits, per lane: WRITES_WAITING_MAX requests and `heldWritesBytesMax`, beyond which the heaviest
+ * client gets TooManyRequests. A response that is held for MEMBER_TIMEOUT_MS becomes TimedOut.
  */
 
 import {
@@ -58,22 +60,27 @@ type Held = {
   readonly deadlineMs: number;
 };
 
+/** Requests that share their connections and their limits. */
+type Lane = {
+  /** A former leader's connection stays open until it has answered its requests. */
+  readonly connections: Map<NodeId, LeaderConnection>;
+  count: number;
+  sizeBytes: number;
+};
+
 /** Forwards one member's requests to the leader. */
 export class Forwarder {
   /** Dials any member in the Member role. */
   readonly dial: LeaderConnectionOwner['dial'];
   readonly #member: MemberLoop;
-  readonly #owner: LeaderConnectionOwner;
-  /** A former leader's connection stays open until it has answered its requests. */
-  readonly #connections = new Map<NodeId, LeaderConnection>();
+  readonly #keepAlives: Lane = { connections: new Map(), count: 0, sizeBytes: 0 };
+  readonly #others: Lane = { connections: new Map(), count: 0, sizeBytes: 0 };
   readonly #held = new Ring<Held>();
   readonly #placed: PlacedWrites;
   readonly #onMismatch: ForwarderOptions['onMismatch'];
   readonly #bytesMax: number;
   /** The last two results that were compared differed. */
   #isInDoubt = false;
-  #count = 0;
-  #sizeBytes = 0;
   /** Runs only while there are requests. */
   #ticker: Timer | undefined;
   #onIdle: (() => void) | undefined;
@@ -84,33 +91,22 @@ export class Forwarder {
     this.#placed = placed;
     this.#bytesMax = heldWritesBytesMax(member.options.limits);
     this.dial = dial;
-    this.#owner = {
-      dial,
-      secret: () => member.store.auth.secret(),
-      onOutcome: (forwarded, outcome, index) => this.#receive(forwarded, outcome, index),
-      onEnded: (leader) => void this.#connections.delete(leader),
-      termUnder: (leader) => (member.raft.leader === leader ? member.raft.term : 0),
-      onProposed: (...proposed) => this.#place(...proposed),
-    };
   }
 
   /** Sends a request to the leader, and passes its response on. */
   forward(leader: NodeId, forwarded: Forwarded): void {
     const { responder, id } = forwarded;
     if (this.#member.isStopped) return responder.reject(id, ErrorCode.Stopped, undefined);
-    while (this.#count >= WRITES_WAITING_MAX || this.#sizeBytes >= this.#bytesMax) {
-      if (this.#connections.get(leader)?.shed() === true) continue;
+    const lane = this.#laneOf(forwarded);
+    while (lane.count >= WRITES_WAITING_MAX || lane.sizeBytes >= this.#bytesMax) {
+      if (lane.connections.get(leader)?.shed() === true) continue;
       return responder.reject(id, ErrorCode.TooManyRequests, undefined);
     }
     this.#member.forwardedCount += 1;
-    this.#count += 1;
-    this.#sizeBytes += forwarded.data.length;
+    lane.count += 1;
+    lane.sizeBytes += forwarded.data.length;
     this.#ticker ??= this.#member.options.clock.every(CONNECTION_TICK_MS, () => this.#tick());
-    let connection = this.#connections.get(leader);
-    if (connection === undefined) {
-      connection = new LeaderConnection(leader, this.#owner);
-      this.#connections.set(leader, connection);
-    }
+    const connection = lane.connections.get(leader) ?? this.#connect(lane, leader);
     connection.send(forwarded);
   }
 
@@ -129,7 +125,33 @@ export class Forwarder {
       timer?.cancel();
     }
     this.#ticker?.cancel();
-    for (const connection of [...this.#connections.values()]) connection.close();
+    for (const [, connection] of this.#connections) connection.close();
+  }
+
+  get #count(): number {
+    return this.#keepAlives.count + this.#others.count;
+  }
+
+  get #connections(): [NodeId, LeaderConnection][] {
+    return [...this.#keepAlives.connections, ...this.#others.connections];
+  }
+
+  #laneOf({ replyType }: Forwarded): Lane {
+    return replyType === FrameType.LeaseKeepAlive ? this.#keepAlives : this.#others;
+  }
+
+  #connect({ connections }: Lane, leader: NodeId): LeaderConnection {
+    const { raft, store } = this.#member;
+    const connection = new LeaderConnection(leader, {
+      dial: this.dial,
+      secret: () => store.auth.secret(),
+      onOutcome: (forwarded, outcome, index) => this.#receive(forwarded, outcome, index),
+      onEnded: () => void connections.delete(leader),
+      termUnder: () => (raft.leader === leader ? raft.term : 0),
+      onProposed: (...proposed) => this.#place(...proposed),
+    });
+    connections.set(leader, connection);
+    return connection;
   }
 
   #place(forwarded: Forwarded, leader: NodeId, index: LogIndex, term: Term): void {
@@ -192,8 +214,9 @@ export class Forwarder {
 
   #respond(forwarded: Forwarded, outcome: Outcome): void {
     const { responder, id, data } = forwarded;
-    this.#count -= 1;
-    this.#sizeBytes -= data.length;
+    const lane = this.#laneOf(forwarded);
+    lane.count -= 1;
+    lane.sizeBytes -= data.length;
     if (!this.#unplace(forwarded, outcome)) {
       if ('code' in outcome) responder.reject(id, outcome.code, outcome.detail);
       else responder.respond(id, outcome);
@@ -209,7 +232,7 @@ export class Forwarder {
       const detail = 'etcdserver: request timed out: this member has not applied the write yet';
       this.#respond(this.#held.shift()!.forwarded, { code: ErrorCode.TimedOut, detail });
     }
-    for (const [leader, connection] of [...this.#connections]) {
+    for (const [leader, connection] of this.#connections) {
       if (leader === raft.leader || connection.isAwaitingResponse) connection.tick();
       else connection.close();
     }
