@@ -152,8 +152,8 @@ export const DIAL_TIMEOUT_MS = 2_000;
 export const CLIENT_CALLS_MAX = 65_536;
 
 /**
- * Bytes of a client's unanswered writes at which further ones wait in the client. Reads and lease
- * renewals pass those, so that they do not wait behind a burst on the connection.
+ * Bytes of a client's unanswered writes at which further ones wait in the client. Reads pass those,
+ * so that they do not wait behind a burst on the connection.
  */
 export const CLIENT_WRITE_BYTES_MAX: number = 4 * 1024 * 1024;
 

@@ -116,6 +116,7 @@ export function createClient(
     dialTimeoutMs,
     requestBytesMax: options.requestBytesMax,
     writeBytesMax: CLIENT_WRITE_BYTES_MAX,
+    opensSideLink: true,
     hasSessions: options.sessions ?? true,
     ordersWrites: options.sessions ?? true,
     // A program that embeds a node talks only to that node.

@@ -89,7 +89,9 @@ function outcomeOf(call: LinkCall): string {
 /** Describes why a link did not serve the call; empty if unknown. */
 function reasonOf(link: Link, inFlight: LinkCall, sinceMs: number): string {
   const { name } = link.endpoint;
-  if (inFlight.link === link && inFlight.state === CallState.Sent) {
+  // A side link has the endpoint of its main link.
+  const isHere = inFlight.link?.endpoint === link.endpoint;
+  if (isHere && inFlight.state === CallState.Sent) {
     const isKnown = link.unreachable !== '' && link.unreachableMs >= sinceMs;
     const unreachable = isKnown ? `, it cannot reach ${link.unreachable}` : '';
     const before = failureOf(link, sinceMs) === '' ? '' : `, previous error: ${link.failure}`;
@@ -97,7 +99,7 @@ function reasonOf(link: Link, inFlight: LinkCall, sinceMs: number): string {
   }
   const failure = failureOf(link, sinceMs);
   if (failure !== '') return failure.startsWith(name) ? failure : `${name}: ${failure}`;
-  if (inFlight.link !== link) return '';
+  if (!isHere) return '';
   const cause = link.inflightCount > 0 ? 'no response to earlier requests' : 'no connection yet';
   return `${name}: ${cause}`;
 }

@@ -158,6 +158,11 @@ export function replyTypeOf(request: Request): Reply['type'] {
   return inner.type === FrameType.Once ? inner.command.type : inner.type;
 }
 
+/** Returns true if a request renews a lease. */
+export function isKeepAlive(request: Request): boolean {
+  return replyTypeOf(request) === FrameType.LeaseKeepAlive;
+}
+
 /** Returns the write in a request if a session can number it, and otherwise undefined. */
 export function writeOf(request: Request): Command | undefined {
   if (request.type === FrameType.As) return writeOf(request.request);

@@ -6,7 +6,7 @@
  *
  * Limit: CLIENT_CALLS_MAX user calls. Calls without a deadline are internal (sessions, watches).
  * They do not count towards the limit, and are retried until they get a response, even when
- * restricted to one node.
+ * restricted to one node. Renewals may reach twice the limit, so other calls cannot shut them out.
  */
 
 import { CLIENT_CALLS_MAX, type ClientEvent } from '../../../include/client.ts';
@@ -28,6 +28,7 @@ import {
   CallState,
   createCall,
   isBeingRead,
+  isKeepAlive,
   isOnlyFor,
   isWatchCancel,
   mayHaveTakenEffect,
@@ -130,7 +131,7 @@ export class Dispatcher<Known extends Nodes = Nodes> {
     failedCount = 0,
   ): LinkCall | undefined {
     const isInternal = timeoutMs === Number.POSITIVE_INFINITY || isWatchCancel(request);
-    const rejection = this.#admissionError(isInternal);
+    const rejection = this.#admissionError(request, isInternal);
     if (rejection !== undefined) {
       reject(rejection);
       return undefined;
@@ -267,9 +268,10 @@ export class Dispatcher<Known extends Nodes = Nodes> {
   }
 
   /** Returns the error to reject a new request with, or undefined to accept it. */
-  #admissionError(isInternal: boolean): KvorumError | undefined {
+  #admissionError(request: Request, isInternal: boolean): KvorumError | undefined {
     if (this.isClosed) return new KvorumError(ErrorCode.Stopped, 'the client is closed');
     if (isInternal || this.#userCalls.size < CLIENT_CALLS_MAX) return undefined;
+    if (isKeepAlive(request) && this.#userCalls.size < 2 * CLIENT_CALLS_MAX) return undefined;
     const reason =
       `${CLIENT_CALLS_MAX} requests are in flight, which is this client's limit: ` +
       'wait for some to finish';

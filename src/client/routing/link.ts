@@ -7,12 +7,15 @@
  * Each request in flight occupies a table slot, so a reply finds its call by index. The frame ID is
  * the slot number plus one; an error with ID 0 applies to the connection.
  *
- * Invariants: the table holds at most INFLIGHT_MAX calls, which is below the count at which a node
- * stops reading the connection. A slot is free, a call, or ABANDONED (timed out, with its reply
- * still to come). A queued call has not been sent.
+ * Invariants: the table holds at most INFLIGHT_MAX calls and RENEWAL_SLOTS further renewals, which
+ * is below the count at which a node stops reading the connection. A slot is free, a call, or
+ * ABANDONED (timed out, with its reply still to come). A queued call has not been sent.
  *
- * Writes: beyond `writeBytesMax` they wait in a queue of their own, which other calls pass. A node
- * may read a connection slowly, and a renewal cannot pass the writes that have been sent on it.
+ * Writes: beyond `writeBytesMax` they wait in a queue of their own, which other calls pass.
+ *
+ * Renewals: they pass all queued calls. They cannot pass what has been sent, and a node may stop
+ * reading a connection that holds more than a small message. While this one does, they therefore
+ * take a side link: a second connection to the node, which stays open as long as the first.
  *
  * Watches: frames that the node pushes are dispatched by watch ID, and dropped if the watch has no
  * listener.
@@ -24,6 +27,7 @@
  */
 
 import { REQUEST_WORK } from '../../../include/fairness.ts';
+import { REQUEST_HELD_BYTES, SMALL_MESSAGE_BYTES } from '../../../include/memory.ts';
 import { NO_NODE, type NodeId, type NodeStatus } from '../../../include/node.ts';
 import {
   CLIENT_INFLIGHT_MAX,
@@ -59,13 +63,19 @@ import {
   SNAPSHOT_TICKS_MAX,
 } from '../../rpc/connections/limits.ts';
 import type { FlushQueue } from '../../rpc/frames/flush-queue.ts';
-import { type Call, CallKind, CallState, replyTypeOf } from './call.ts';
+import { type Call, CallKind, CallState, isKeepAlive, replyTypeOf } from './call.ts';
 import { beginLogin, type Credentials, endLogin, LOGIN_ID } from './credentials.ts';
 import { type Endpoint, formatEndpoint } from './endpoint.ts';
 import { type WatchListener, WatchListeners } from './watch-listeners.ts';
 
 /** Maximum requests in flight per connection. A node stops reading at CLIENT_INFLIGHT_MAX. */
 const INFLIGHT_MAX = CLIENT_INFLIGHT_MAX - 64;
+
+/** Slots beyond INFLIGHT_MAX that only renewals may take. */
+const RENEWAL_SLOTS = 32;
+
+/** Milliseconds for which a side link is not used after it has failed. */
+const SIDE_PAUSE_MS = 1_000;
 
 /** Number of consecutive status responses without a leader after which watches leave a node. */
 const LEADERLESS_COUNT_MIN = 2;
@@ -94,6 +104,8 @@ export type DialOptions = {
   readonly dialTimeoutMs: number;
   /** Bytes of unanswered writes at which further ones wait. Default: no limit. */
   readonly writeBytesMax?: number | undefined;
+  /** Whether renewals may take a second connection. Default: false. */
+  readonly opensSideLink?: boolean | undefined;
   /** Called once per connection, after any login and before the first request. */
   readonly onConnection?: ((connection: Connection) => void) | undefined;
 };
@@ -157,6 +169,8 @@ export class Link {
   /** `onConnection` has been called for this connection. */
   #isAnnounced = false;
   readonly #queue: Ring<LinkCall> = new Ring();
+  readonly #renewals: Ring<LinkCall> = new Ring();
+  #side: Link | undefined = undefined;
   readonly #table: (LinkCall | typeof ABANDONED | undefined)[] = [];
   readonly #freeSlots: number[] = [];
   /** The writes that wait for `#writeBytes` to fall. They are older than the calls in `#queue`. */
@@ -190,7 +204,13 @@ export class Link {
 
   /** True if the link has no calls and no watches. */
   get isIdle(): boolean {
-    return this.inflightCount === 0 && !this.#hasQueued && !this.isWatched;
+    const isSideIdle = this.#side?.isIdle ?? true;
+    return this.inflightCount === 0 && !this.#hasQueued && !this.isWatched && isSideIdle;
+  }
+
+  /** True if the node has rejected the last login on this connection. */
+  get isLoginRejected(): boolean {
+    return this.#loginError !== undefined;
   }
 
   /** True if the link has watch listeners. */
@@ -224,14 +244,14 @@ export class Link {
   /** Sends a call, or queues it until the connection is ready. */
   send(call: LinkCall): void {
     call.link = this;
-    if (this.#isReady && this.#queue.count === 0 && this.inflightCount < INFLIGHT_MAX) {
-      this.#writeOrDefer(call);
-      return;
-    }
+    const isRenewal = isKeepAlive(call.request);
+    const isNext = this.#isReady && this.#queue.count === 0 && this.inflightCount < INFLIGHT_MAX;
+    if (isNext && !isRenewal) return this.#writeOrDefer(call);
     call.state = CallState.Queued;
-    this.#queue.push(call);
+    (isRenewal ? this.#renewals : this.#queue).push(call);
     if (this.#connection === undefined) this.#connect();
     else if (this.#loginError !== undefined) this.logIn();
+    else this.#sendRenewals();
   }
 
   /** True if the last attempt to connect failed. */
@@ -248,6 +268,7 @@ export class Link {
   requestForwarding(nowMs: number): boolean {
     const connection = this.#connection;
     if (connection === undefined) return false;
+    if (this.#side?.isConnected) this.#side.requestForwarding(nowMs);
     if (this.#forwardsUntilMs === undefined) writeForward(connection.writer, true);
     this.#forwardsUntilMs = nowMs + FORWARDING_MS;
     return true;
@@ -256,6 +277,7 @@ export class Link {
   /** Logs in if the client has credentials. Calls are queued until the login completes. */
   logIn(): void {
     const { credentials } = this.#owner;
+    if (this.#side?.isConnected) this.#side.logIn();
     if (this.#connection === undefined || this.#isLoggingIn) return;
     this.#loginError = undefined;
     this.#isLoggingIn = beginLogin(this.#connection, credentials, this.endpoint);
@@ -289,6 +311,7 @@ export class Link {
 
   /** Pings the node while responses or events are expected, and disconnects if it stays silent. */
   tick(): void {
+    this.#side?.tick();
     const connection = this.#connection;
     if (connection === undefined || !(this.#isReady || this.#isLoggingIn)) return;
     if (this.#forwardsUntilMs !== undefined && this.#owner.clock.nowMs() >= this.#forwardsUntilMs) {
@@ -431,7 +454,7 @@ export class Link {
   }
 
   get #hasQueued(): boolean {
-    return this.#queue.count > 0 || this.#deferredWrites.count > 0;
+    return this.#queue.count > 0 || this.#deferredWrites.count > 0 || this.#renewals.count > 0;
   }
 
   get #hasRoomForWrite(): boolean {
@@ -463,7 +486,29 @@ export class Link {
     }
   }
 
+  #sendRenewals(): void {
+    while (this.#renewals.count > 0) {
+      const side = this.#chooseSide();
+      const hasSlot = this.#isReady && this.inflightCount < INFLIGHT_MAX + RENEWAL_SLOTS;
+      if (side === undefined && !hasSlot) return;
+      const call = this.#renewals.shift()!;
+      if (call.state !== CallState.Queued) continue;
+      if (side === undefined) this.#write(call);
+      else side.send(call);
+    }
+  }
+
+  /** Returns the side link, if a renewal should take it now. */
+  #chooseSide(): Link | undefined {
+    const owner = this.#owner;
+    const heldBytes = this.#writeBytes + this.inflightCount * REQUEST_HELD_BYTES;
+    if (!owner.options.opensSideLink || heldBytes < SMALL_MESSAGE_BYTES) return undefined;
+    this.#side ??= new Link(this.endpoint, sideOwner(this, owner));
+    return owner.clock.nowMs() >= this.#side.notBeforeMs ? this.#side : undefined;
+  }
+
   #sendQueued(): void {
+    this.#sendRenewals();
     while (this.#isReady && this.inflightCount < INFLIGHT_MAX) {
       const deferred = this.#hasRoomForWrite ? this.#deferredWrites.shift() : undefined;
       const call = deferred ?? this.#queue.shift();
@@ -477,7 +522,7 @@ export class Link {
   /** Removes and returns the calls that have not been sent. */
   takeQueued(): LinkCall[] {
     const queued: LinkCall[] = [];
-    for (const queue of [this.#deferredWrites, this.#queue]) {
+    for (const queue of [this.#renewals, this.#deferredWrites, this.#queue]) {
       for (let call = queue.shift(); call !== undefined; call = queue.shift()) {
         if (call.state === CallState.Queued) queued.push(call);
       }
@@ -508,12 +553,51 @@ export class Link {
     const unsent = this.takeQueued();
     const listeners = [...this.#listeners.values()];
     this.#listeners.clear();
+    const side = this.#side;
+    this.#side = undefined;
 
     this.#owner.onDown(this, describeEnd(reason, error));
+    side?.close();
     for (const call of sent) this.#owner.onLost(this, call);
     for (const call of unsent) this.#owner.onUnsent(this, call);
     for (const listener of listeners) listener.onLost();
   }
+}
+
+/**
+ * Returns the owner of a side link, whose responses count as those of `main`. Its failure says
+ * nothing about the node, which may only be short of connections or busy with logins. Its renewals
+ * then return to `main`.
+ */
+function sideOwner(main: Link, owner: LinkOwner): LinkOwner {
+  const { options, clock, flushQueue, credentials, guard, canFailOver } = owner;
+  const pause = (side: Link): void => {
+    side.notBeforeMs = clock.nowMs() + SIDE_PAUSE_MS;
+  };
+  const giveBack = (side: Link, call: LinkCall): void => {
+    pause(side);
+    owner.onUnsent(main, call);
+  };
+  return {
+    options: { ...options, opensSideLink: false },
+    clock,
+    flushQueue,
+    credentials,
+    guard,
+    canFailOver,
+    get clusterId(): bigint {
+      return owner.clusterId;
+    },
+    onReady: () => {},
+    onDown: pause,
+    onUnsent: (_side, call) => owner.onUnsent(main, call),
+    onLost: (_side, call) => owner.onLost(main, call),
+    onReply: (_side, call, reply) => owner.onReply(main, call, reply),
+    onRejected: (side, call, error) =>
+      side.isLoginRejected ? giveBack(side, call) : owner.onRejected(main, call, error),
+    onLoginRejected: (call) => giveBack(call.link!, call),
+    onRedirect: (_side, call, redirect) => owner.onRedirect(main, call, redirect),
+  };
 }
 
 /** Returns about the size of a client's own write, or 0 for any other call. */

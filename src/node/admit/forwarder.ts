@@ -189,7 +189,7 @@ export class Forwarder {
   }
 
   #receive(forwarded: Forwarded, outcome: Outcome, index: LogIndex): void {
-        if (!mayChangeState(forwarded, outcome) || this.#hasReached(index)) {
+    if (!mayChangeState(forwarded, outcome) || this.#hasReached(index)) {
       return this.#respond(forwarded, outcome);
     }
     if (forwarded.placed !== undefined) forwarded.placed.source ??= 'leader';

@@ -42,6 +42,7 @@ export const CLUSTER_ID = 9_151_734_699_010_623_715n;
 /** A request that arrived, and the ways to answer it. */
 export type IncomingRequest = {
   readonly request: Request;
+  readonly connection: Connection;
   /** The write's number; undefined for what has none. */
   readonly sessionHeader: SessionHeader | undefined;
   readonly reply: (reply: Reply) => void;
@@ -190,6 +191,7 @@ function configurationOf(nodes: readonly FakeNode[]): Configuration {
 function incomingOn(connection: Connection, id: number, received: Request): IncomingRequest {
   const isNumbered = received.type === FrameType.Once;
   return {
+    connection,
     request: isNumbered ? received.command : received,
     sessionHeader: isNumbered ? received.sessionHeader : undefined,
     reply: (reply) => writeReply(connection.writer, id, reply),

@@ -2,6 +2,7 @@
 
 import { Duplex } from 'node:stream';
 import t, { type Test } from 'tap';
+import { PIPELINE_WORK_MAX } from '../../../../include/fairness.ts';
 import { NO_LOG } from '../../../../include/log.ts';
 import { MessageType } from '../../../../include/node.ts';
 import { ErrorCode, FrameType } from '../../../../include/rpc.ts';
@@ -22,6 +23,7 @@ import {
   relayedTo,
 } from '../../../support/node/admit/relayed-client.ts';
 import { GrowingCluster } from '../../../support/node/growing-cluster.ts';
+import { until } from '../../../support/wait.ts';
 
 /** Starts three voters. Elections are slow, so that node 0 leads until a test changes that. */
 async function start(t: Test): Promise<GrowingCluster> {
@@ -219,6 +221,45 @@ t.test("a follower's term confirms the leader for a keep-alive and a TTL request
   });
   await client.keepAliveLease(id);
   t.strictSame(inRounds, [FrameType.LeaseKeepAlive], 'another term confirms nothing');
+});
+
+t.test('a follower forwards a keep-alive past the writes that fill its connection', async (t) => {
+  const cluster = await start(t);
+  const { queue } = cluster.nodes.get(0)!.member.writes;
+  const holder = relayedTo(t, cluster, 1);
+  const { id } = await holder.grantLease(60);
+  const { add } = queue;
+  const held: Parameters<typeof add>[] = [];
+  queue.add = (...write) => void held.push(write);
+  const value = Buffer.alloc(PIPELINE_WORK_MAX / 8);
+  const puts = Array.from({ length: 18 }, () =>
+    relayedTo(t, cluster, 1, { sessions: false }).put('big', value),
+  );
+  await until(() => held.length === 16);
+  t.equal((await holder.keepAliveLease(id)).ttlSeconds, 60);
+  t.equal(held.length, 16, 'the other writes still wait at the follower');
+  queue.add = add;
+  for (const write of held) queue.add(...write);
+  await Promise.all(puts);
+});
+
+t.test("a follower forwards the keep-alives of a client's second connection", async (t) => {
+  const cluster = await start(t);
+  const endpoints = [`127.0.0.1:${cluster.ports.get(1)}`];
+  const client = clientWith(t, { endpoints }, (address, port) =>
+    port === cluster.ports.get(1) ? openTcp(address, port) : unreachable(),
+  );
+  const { id } = await client.grantLease(60);
+  const { queue } = cluster.nodes.get(0)!.member.writes;
+  const { add } = queue;
+  const held: Parameters<typeof add>[] = [];
+  queue.add = (...write) => void held.push(write);
+  const put = client.put('big', Buffer.alloc(100_000));
+  await until(() => held.length > 0);
+  t.equal((await client.keepAliveLease(id)).ttlSeconds, 60);
+  queue.add = add;
+  for (const write of held) queue.add(...write);
+  await put;
 });
 
 t.test('a query of users and roles at a lagging follower sees every change', async (t) => {
