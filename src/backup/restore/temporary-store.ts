@@ -1,8 +1,8 @@
 /**
  * Loads a snapshot or a backup into a store that is only read, and then discarded.
  *
- * The files hold every secret of the cluster, so they are unlinked as soon as the store is loaded.
- * However the process ends after that, it leaves nothing behind.
+ * The store holds every secret of the cluster, so its file never has a name. A process that is
+ * killed during the load leaves only a directory without data.
  */
 
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { BackupError } from '../../../include/backup.ts';
 import type { Store } from '../../../include/kvstore.ts';
 import { messageOf } from '../../base/errors.ts';
-import { createLmdbLocation } from '../../kvstore/lmdb/store-directory.ts';
+import { createUnnamedStore } from '../../kvstore/lmdb/store-directory.ts';
 import { type FillStore, locationOfMap } from '../../kvstore/snapshots/restore.ts';
 import { openStore } from '../../kvstore/store.ts';
 
@@ -21,7 +21,7 @@ export type TemporaryStore = { readonly store: Store; readonly close: () => Prom
 export async function openTemporaryStore(fill: FillStore, parent: string): Promise<TemporaryStore> {
   const directory = createDirectory(parent);
   try {
-    const incoming = await createLmdbLocation(directory).createIncoming();
+    const incoming = await createUnnamedStore(directory);
     const close = (): Promise<void> => incoming.close();
     try {
       const map = await fill(incoming, directory);

@@ -6,9 +6,9 @@
  */
 
 import * as fs from 'node:fs';
-import { join } from 'node:path';
 import { BackupError, type BackupSource, type SourceCluster } from '../../../include/backup.ts';
 import type { Clock } from '../../base/clock.ts';
+import { openUnnamed } from '../../base/unnamed-file.ts';
 import { SnapshotFileWriter } from '../../client/operations/snapshot-file.ts';
 import { SnapshotSummary } from '../../kvstore/snapshots/summary.ts';
 import { keyIdOf, type LinkedFile } from '../format/links.ts';
@@ -79,14 +79,6 @@ export async function spoolSnapshot(options: SpoolOptions): Promise<SpooledSnaps
   } finally {
     await source.closeSnapshot();
   }
-}
-
-/** Creates a file without a name, so that a crash leaves nothing behind. */
-function openUnnamed(directory: string): number {
-  const path = join(directory, 'backup.tmp');
-  const file = fs.openSync(path, 'w+', 0o600);
-  fs.rmSync(path, { force: true });
-  return file;
 }
 
 function checkFreeSpace(directory: string): void {

@@ -23,7 +23,6 @@ import { rangeAfter } from '../../client/requests/range-cursor.ts';
 import type { CommandContext } from '../line/context.ts';
 import { CommandError, ExitCode, rejectArguments } from '../line/errors.ts';
 import { withInterruptCleanup } from '../line/interrupts.ts';
-import { handleSignals, raiseSignal } from '../line/signals.ts';
 import { ProgressLine, progressBar } from '../terminal/progress-line.ts';
 import { requireTimeline, type Selection, withTarget } from './backup/open-backup.ts';
 import { withDecryptedFile } from './snapshot/decrypted-file.ts';
@@ -49,17 +48,10 @@ export async function withSavedKeys(
   use: (saved: SavedKeys) => Promise<void>,
 ): Promise<void> {
   const { location, goal } = source;
-  // A hangup must not leave decrypted files behind. It comes twice, and a second interrupt kills.
-  let hasHungUp = false;
-  const stopHandling = handleSignals(['SIGHUP'], () => {
-    if (!hasHungUp) raiseSignal('SIGTERM');
-    hasHungUp = true;
-  });
-  const load = async (): Promise<TemporaryStore> =>
+  const { store, close } =
     location !== undefined && isSnapshot(location)
-      ? loadSnapshot(context, argv, location, source)
-      : loadTarget(context, argv, source);
-  const { store, close } = await load().finally(stopHandling);
+      ? await loadSnapshot(context, argv, location, source)
+      : await loadTarget(context, argv, source);
   try {
     await use(keysAt(store, goal.revision ?? store.revision()));
   } finally {

@@ -5,29 +5,28 @@
  *   pair   table u8 | key length u32 | value length u32 | key | value
  */
 
-import { closeSync, openSync, readSync, rmSync, writeFileSync } from 'node:fs';
+import { closeSync, readSync, writeFileSync } from 'node:fs';
 import { type ByteMap, FLUSH_BYTES, type Table } from '../../../include/kvstore.ts';
 import { assert } from '../../base/assert.ts';
+import { openUnnamed } from '../../base/unnamed-file.ts';
 
 const HEAD_BYTES = 9;
 
-const FILE_MODE = 0o600;
-
 /** A temporary file of pairs with long keys. */
 export class LongKeySpool {
-  readonly #path: string;
+  readonly #directory: string;
   /** Created for the first pair, because few stores have long keys. */
   #file: number | undefined;
   #sizeBytes = 0;
 
-  /** @param path the temporary file; an existing file is overwritten */
-  constructor(path: string) {
-    this.#path = path;
+  /** @param directory on whose disk the file is kept */
+  constructor(directory: string) {
+    this.#directory = directory;
   }
 
   /** Appends a pair. Both buffers are borrowed. @returns true, because any order is accepted */
   add(table: Table, key: Buffer, value: Buffer): true {
-    this.#file ??= openSync(this.#path, 'w+', FILE_MODE);
+    this.#file ??= openUnnamed(this.#directory);
     const head = Buffer.alloc(HEAD_BYTES);
     head.writeUInt8(table);
     head.writeUInt32LE(key.length, 1);
@@ -53,12 +52,11 @@ export class LongKeySpool {
     return map;
   }
 
-  /** Removes the file. */
+  /** Frees the file. */
   close(): void {
     if (this.#file === undefined) return;
     closeSync(this.#file);
     this.#file = undefined;
-    rmSync(this.#path, { force: true });
   }
 
   #read(offset: number, sizeBytes: number): Buffer {

@@ -13,7 +13,8 @@
  * is opened. This happens once, and delays that start by the time to read and write the whole map.
  */
 
-import { mkdir, rm } from 'node:fs/promises';
+import { closeSync } from 'node:fs';
+import { mkdir, rm, symlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import {
   type BulkLoad,
@@ -25,6 +26,7 @@ import {
 } from '../../../include/kvstore.ts';
 import { messageOf } from '../../base/errors.ts';
 import { syncDirectory } from '../../base/sync-directory.ts';
+import { openUnnamed, pathOfDescriptor } from '../../base/unnamed-file.ts';
 import { createLayeredMap } from '../map/layered-map.ts';
 import { isLong } from '../map/long-keys.ts';
 import { createBulkLoader } from './bulk-load.ts';
@@ -124,6 +126,29 @@ export function createLmdbLocation(
   };
 }
 
+/**
+ * Starts bulk-loading a store whose file has no name. LMDB needs a path, so the empty directory
+ * `parent` gets a link to the file's descriptor, and LMDB's lock file. Neither holds any data.
+ */
+export function createUnnamedStore(parent: string): Promise<BulkLoad> {
+  const file = storeFileOf(parent);
+  const directory = dirname(file);
+  return withPath(parent, async () => {
+    await mkdir(directory, { mode: DIRECTORY_MODE });
+    const descriptor = openUnnamed(directory);
+    try {
+      await symlink(pathOfDescriptor(descriptor), file);
+      const load = await startBulkLoad(directory, file, () =>
+        openMap(file, openLmdbTrees(file), NO_RETRY, JUST_BUILT),
+      );
+      return { ...load, close: () => load.close().finally(() => closeSync(descriptor)) };
+    } catch (cause) {
+      closeSync(descriptor);
+      throw cause;
+    }
+  });
+}
+
 /** Never rejects: the next use of the directory removes it again, and reports a failure. */
 function removeLeftover(directory: string): Promise<void> {
   return rm(directory, { recursive: true, force: true }).catch(() => {});
@@ -138,7 +163,7 @@ async function startBulkLoad(
   const fill = await createBulkLoader(filePath);
   let ending: Promise<ByteMap> | undefined;
   let map: ByteMap | undefined;
-  const long = new LongKeySpool(`${filePath}-long`);
+  const long = new LongKeySpool(directory);
   return {
     put: (table, key, value) =>
       isLong(key) ? long.add(table, key, value) : fill.put(table, key, value),

@@ -1,12 +1,11 @@
 /** Lets the commands that read a snapshot read an encrypted one. */
 
-import { createReadStream, rmSync } from 'node:fs';
+import { createReadStream } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { Readable } from 'node:stream';
 import { messageOf } from '../../../base/errors.ts';
 import type { CommandContext } from '../../line/context.ts';
 import { CommandError, ExitCode } from '../../line/errors.ts';
-import { withInterruptCleanup } from '../../line/interrupts.ts';
 import { readServerSettings } from '../../server/flags.ts';
 import { isEncryptedFile } from './open-snapshot.ts';
 import { withTemporaryCopy } from './seekable-file.ts';
@@ -29,16 +28,7 @@ export async function withDecryptedFile<T>(
   );
   if (keyFile === undefined || !(await isEncryptedFile(path))) return use(path);
   const input = Readable.from(decrypted(path, keyFile), { objectMode: false });
-  return withTemporaryCopy(context, path, input, parent, (copy) =>
-    withInterruptCleanup(context, (signal) => {
-      // `use` cannot be cancelled, and a second interrupt kills the process.
-      signal.addEventListener('abort', () => rmSync(copy, { force: true }));
-      return use(copy).catch((cause: unknown) => {
-        signal.throwIfAborted();
-        throw cause;
-      });
-    }),
-  );
+  return withTemporaryCopy(context, path, input, parent, use);
 }
 
 async function* decrypted(path: string, keyFile: string): AsyncIterable<Uint8Array> {

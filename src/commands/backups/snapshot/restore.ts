@@ -11,6 +11,7 @@ import { SKIP_NOTICE } from '../../../server/start-observer.ts';
 import { checkBump } from '../../line/check-bump.ts';
 import type { CommandContext } from '../../line/context.ts';
 import { rejectArguments } from '../../line/errors.ts';
+import { withInterruptCleanup } from '../../line/interrupts.ts';
 import { type FlagReader, flagReader } from '../../line/settings.ts';
 import { readCluster, readNodeId, singleNode } from '../../server/conf-file.ts';
 import { readServerSettings } from '../../server/flags.ts';
@@ -48,10 +49,12 @@ export async function restoreSnapshot(
   const member = await readRestoredMember(context, argv);
   const { dataDir, cluster, nodeId } = member;
   const line = new ProgressLine(context.terminal);
-  const show = (what: string, doneBytes: number, sizeBytes: number): void => {
-    if (line.isTty) line.show(`${what} ${progressBar(doneBytes, sizeBytes)}`);
-  };
-  const restore = async (file: string): Promise<void> => {
+  const restore = async (file: string, signal: AbortSignal): Promise<void> => {
+    const show = (what: string, doneBytes: number, sizeBytes: number): void => {
+      // An interrupt fails the restore, which then removes its incomplete directory.
+      signal.throwIfAborted();
+      if (line.isTty) line.show(`${what} ${progressBar(doneBytes, sizeBytes)}`);
+    };
     const { sha256, fill } = await openSnapshot(
       file,
       (done, size) => show('checking', done, size),
@@ -80,8 +83,9 @@ export async function restoreSnapshot(
   };
   // A copy of the file is kept beside the data directory, because /tmp is often in memory.
   const parent = dirname(resolve(dataDir));
+  const run = (file: string) => withInterruptCleanup(context, (signal) => restore(file, signal));
   await withSeekableFile(context, path, parent, (file) =>
-    withDecryptedFile(context, argv, file, restore, parent),
+    withDecryptedFile(context, argv, file, run, parent),
   );
 }
 

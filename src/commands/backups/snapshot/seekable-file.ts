@@ -1,11 +1,18 @@
 /** Lets a restore read from stdin or a pipe, although it needs a file that it can read twice. */
 
-import { createReadStream, createWriteStream, existsSync, statSync } from 'node:fs';
-import { mkdtemp, rm } from 'node:fs/promises';
+import {
+  closeSync,
+  createReadStream,
+  createWriteStream,
+  existsSync,
+  openSync,
+  statSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
 import type { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
+import { messageOf } from '../../../base/errors.ts';
+import { openUnnamed, pathOfDescriptor } from '../../../base/unnamed-file.ts';
 import type { CommandContext } from '../../line/context.ts';
 import { CommandError, ExitCode, rejectArguments } from '../../line/errors.ts';
 import { withInterruptCleanup } from '../../line/interrupts.ts';
@@ -34,7 +41,7 @@ export async function withSeekableFile<T>(
 }
 
 /**
- * Calls `use` with a private file that holds the snapshot `input`, in `parent` or else in TMPDIR.
+ * Calls `use` with an unnamed file that holds the snapshot `input`, in `parent` or else in TMPDIR.
  *
  * @param name replaces the file's path in errors
  */
@@ -45,30 +52,39 @@ export async function withTemporaryCopy<T>(
   parent: string,
   use: (file: string) => Promise<T>,
 ): Promise<T> {
-  const createIn = (folder: string) => mkdtemp(join(folder, 'kvorum-snapshot-'));
-  const directory = await createIn(parent)
-    .catch(() => createIn(tmpdir()))
-    .catch((cause: Error) => {
-      const remedy = 'set TMPDIR to a writable directory';
-      throw new CommandError(ExitCode.BadFile, `cannot copy ${name}: ${cause.message}; ${remedy}`);
-    });
-  const copy = join(directory, 'snapshot');
+  const { file, directory } = openCopy(name, parent);
+  const copy = pathOfDescriptor(file);
   try {
+    // The stream has a descriptor of its own, because it closes it when the pipeline fails.
+    const output = createWriteStream(copy, { fd: openSync(copy, 'w') });
     await withInterruptCleanup(context, (signal) =>
-      pipeline(input, (chunks) => checkedSnapshot(name, chunks), createWriteStream(copy), {
-        signal,
-      }).catch((cause: Error) => {
-        signal.throwIfAborted();
-        if (cause instanceof CommandError) throw cause;
-        const what = `cannot copy ${name} to ${dirname(directory)}`;
-        throw new CommandError(ExitCode.BadFile, `${what}: ${cause.message}`);
-      }),
+      pipeline(input, (chunks) => checkedSnapshot(name, chunks), output, { signal }).catch(
+        (cause: Error) => {
+          signal.throwIfAborted();
+          if (cause instanceof CommandError) throw cause;
+          throw new CommandError(
+            ExitCode.BadFile,
+            `cannot copy ${name} to ${directory}: ${cause.message}`,
+          );
+        },
+      ),
     );
     return await use(copy);
   } catch (cause) {
     if (cause instanceof CommandError) cause.message = cause.message.replaceAll(copy, name);
     throw cause;
   } finally {
-    await rm(directory, { recursive: true, force: true });
+    closeSync(file);
+  }
+}
+
+/** Creates a file in `directory`, or else in TMPDIR. @throws CommandError */
+function openCopy(name: string, directory: string): { file: number; directory: string } {
+  try {
+    return { file: openUnnamed(directory), directory };
+  } catch (cause) {
+    if (directory !== tmpdir()) return openCopy(name, tmpdir());
+    const remedy = 'set TMPDIR to a writable directory';
+    throw new CommandError(ExitCode.BadFile, `cannot copy ${name}: ${messageOf(cause)}; ${remedy}`);
   }
 }

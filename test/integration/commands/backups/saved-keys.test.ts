@@ -111,15 +111,26 @@ t.test('a get that is killed while it prints leaves no data on the disk', async 
   await once(child, 'exit');
 });
 
-t.test('a hangup during the load leaves no data on the disk', async (t) => {
-  const [program, ...words] = [...COMMAND, 'get', 'db', '--backup', '-'];
-  const child = spawn(program, words);
-  child.stdin.on('error', () => {}).write(fs.readFileSync(`${home}/own.db`).subarray(0, 100_000));
-  const isCopy = (name: string): boolean => name.endsWith('/snapshot');
-  await until(() => fs.readdirSync(scratch, { recursive: true }).some(isCopy));
-  child.kill('SIGHUP');
-  await once(child, 'exit');
-  t.strictSame(fs.readdirSync(scratch), []);
+t.test('a kill during the load leaves no data on the disk', async (t) => {
+  const conf = `--id 0 --conf ${home}/nodes.conf`;
+  for (const line of [
+    'get db --backup -',
+    'backup restore-prefix - --prefix db',
+    `snapshot restore - ${conf} --data-dir ${scratch}/new`,
+  ]) {
+    const [program = '', ...words] = [...COMMAND, ...line.split(' ')];
+    const env = { ...process.env, KVORUM_ENDPOINTS: cluster.endpoints.join(), KVORUM_USER: `root:${PASSWORD}` };
+    const child = spawn(program, words, { env });
+    const start = fs.readFileSync(`${home}/own.db`).subarray(0, 100_000);
+    child.stdin.on('error', () => {}).write(start);
+    const open = `/proc/${child.pid}/fd`;
+    const hasStart = (fd: string): boolean =>
+      fs.statSync(`${open}/${fd}`, { throwIfNoEntry: false })?.size === start.length;
+    await until(() => fs.readdirSync(open).some(hasStart), { what: line });
+    child.kill('SIGKILL');
+    await once(child, 'exit');
+    t.strictSame(fs.readdirSync(scratch), [], line);
+  }
 });
 
 t.test('--exact-key restores one key from every backup, and no other', async (t) => {

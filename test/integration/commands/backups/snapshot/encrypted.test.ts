@@ -60,18 +60,21 @@ t.test('a missing or wrong key and a truncated file are named, and leave nothing
     t.match(await operator.run(`${restore} ${home}/never ${source}`), { exitCode: 6, err });
   }
   t.match((await operator.run(`diagnose ${file}`)).out, /is\s+encrypted/);
-  t.strictSame(fs.globSync('{never,kvorum-snapshot-}*', { cwd: home }), []);
+  t.strictSame(fs.globSync('{never,kvorum-*-*-*-}*', { cwd: home }), []);
 });
 
-t.test('an interrupt removes the decrypted copy at once', async (t) => {
-  const interrupts = createInterrupts();
-  const context = { interrupts, terminal: { environment } } as unknown as CommandContext;
+t.test('the decrypted copy has no name that a kill could leave behind', async (t) => {
+  const context = {
+    interrupts: createInterrupts(),
+    terminal: { environment },
+  } as unknown as CommandContext;
   const argv = { 'backup-identity-file': `${home}/key0` };
-  const reading = withDecryptedFile(context, argv, `${home}/kvorum`, async (copy) => {
-    interrupts.raise();
-    fs.statSync(copy);
-  });
-  await t.rejects(reading, { exitCode: 130 });
+  const parent = temporaryDirectory(t);
+  const inspect = async (copy: string): Promise<void> => {
+    t.ok(fs.readFileSync(copy).includes('secret'));
+    t.strictSame(fs.readdirSync(parent), []);
+  };
+  await withDecryptedFile(context, argv, `${home}/kvorum`, inspect, parent);
 });
 
 t.test('an empty or private key saves nothing, and is not printed', async (t) => {
