@@ -33,8 +33,8 @@ export type MemberTransportOptions = {
 /** A member's transport. `open` connects in the Client role. */
 export type MemberTransport = ClientTransport & {
   /**
-   * Set for a member, because a peer URL and the cluster secret serve only members, and for a joining server whose peer
-   * transport does not satisfy other nodes' TLS requirements for clients.
+   * Set for a member, because a peer URL and the cluster secret are only for members. Also set for
+   * a joining server whose peer transport does not satisfy other nodes' TLS rules for clients.
    */
   readonly memberRole: MemberRole | undefined;
 };
