@@ -119,7 +119,11 @@ t.test('a kill during the load leaves no data on the disk', async (t) => {
     `snapshot restore - ${conf} --data-dir ${scratch}/new`,
   ]) {
     const [program = '', ...words] = [...COMMAND, ...line.split(' ')];
-    const env = { ...process.env, KVORUM_ENDPOINTS: cluster.endpoints.join(), KVORUM_USER: `root:${PASSWORD}` };
+    const env = {
+      ...process.env,
+      KVORUM_ENDPOINTS: cluster.endpoints.join(),
+      KVORUM_USER: `root:${PASSWORD}`,
+    };
     const child = spawn(program, words, { env });
     const start = fs.readFileSync(`${home}/own.db`).subarray(0, 100_000);
     child.stdin.on('error', () => {}).write(start);
