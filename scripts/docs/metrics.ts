@@ -6,6 +6,7 @@ import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { metricsText } from '../../src/gateway/monitoring/metrics-text.ts';
+import { withPublicLabels } from '../../src/gateway/monitoring/public-labels.ts';
 import { createNode } from '../../src/kvorum.ts';
 import { certificateFamily } from '../../src/node/metrics/network-families.ts';
 import { backupFamilies } from '../../src/server/backup/metrics.ts';
@@ -26,9 +27,9 @@ const RARE_LABELS: readonly (readonly [RegExp, readonly string[]])[] = [
   [/^etcd_debugging_server_alarms$/, ['alarm_type', 'server_id']],
   [/^kvorum_quota_(counting|exceeded)/, ['mode', 'prefix']],
   [/^kvorum_quota_/, ['prefix', 'resource']],
-  [/^kvorum_foreign_node_info$/, ['address', 'foreign_id', 'history']],
-  [/^kvorum_member_waiting_info$/, ['kind', 'reason', 'remedy']],
-  [/^kvorum_bootstrap_list_outdated_info$/, ['reason', 'remedy']],
+  [/^kvorum_foreign_node_info$/, ['foreign_id', 'history']],
+  [/^kvorum_member_waiting_info$/, ['kind']],
+  [/^kvorum_bootstrap_list_outdated_info$/, []],
   [/^kvorum_certificate_end_seconds$/, ['to']],
   [/^kvorum_learner_lag_/, ['learner']],
   [/^kvorum_disk_/, []],
@@ -69,7 +70,7 @@ export async function metricsPage(): Promise<string> {
     retentionError: 'failed',
     failureCount: 0,
   };
-  const backupOnly = metricsText(backupFamilies(backup, 0));
+  const backupOnly = metricsText(backupFamilies(backup, 0).map(withPublicLabels));
   const metrics = parse((await scrape()) + tlsOnly + backupOnly).sort((a, b) =>
     a.name < b.name ? -1 : 1,
   );

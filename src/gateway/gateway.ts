@@ -109,7 +109,8 @@ export async function startGateway(options: GatewayOptions): Promise<Gateway> {
   const { release = etcdRelease(ETCD_VERSION)! } = options;
   addServices(methods, node, gate, release, hash, streams, options);
   const budget = createBudget(node, place, options);
-  const v2 = options.hasV2 === true ? new V2Api(node, hash, siblings, budget).serve : undefined;
+  const { hasV2 = false, hasPublicMemberList = false } = options;
+  const v2 = hasV2 ? new V2Api(node, hash, siblings, budget, hasPublicMemberList).serve : undefined;
   const healthCounts = new HealthCounts(options.clock);
   const drain = siblings.share('drain', (): void => dispatcher.drain());
   const counted = { meters, traffic, healthCounts, siblings, streams };

@@ -16,7 +16,7 @@
 
 import { LIVE_TIMEOUT_MS } from '../../../include/gateway.ts';
 import { ALARM_KIND_NAMES } from '../../../include/kvstore.ts';
-import { FrameType, type StatusReply } from '../../../include/rpc.ts';
+import { FrameType, KvorumError, type StatusReply } from '../../../include/rpc.ts';
 import { messageOf } from '../../base/errors.ts';
 import { isIn } from '../../model/admission-table.ts';
 import { listAlarms } from '../../model/alarms.ts';
@@ -104,12 +104,7 @@ async function handleChecks(
   let reply: Promise<StatusReply> | undefined;
   const status = () => (reply ??= node.requestLocal({ type: FrameType.Status }, LIVE_TIMEOUT_MS));
   const results = await Promise.all(
-    selected.map((name) =>
-      CHECKS[name]!(node, status, drain).then(
-        () => '',
-        (error: unknown) => messageOf(error),
-      ),
-    ),
+    selected.map((name) => CHECKS[name]!(node, status, drain).then(() => '', reasonOf)),
   );
   const lines = selected.map((name, slot) => {
     const reason = results[slot]!;
@@ -156,6 +151,11 @@ async function unhealthyReason(
     else await probeRead(node, 'linearizable', node.timeoutMs);
     return '';
   } catch (error) {
-    return `RANGE ERROR:${messageOf(error)}`;
+    return `RANGE ERROR:${reasonOf(error)}`;
   }
+}
+
+/** Leaves out the details of a request's error, which name members. A probe needs no login. */
+function reasonOf(error: unknown): string {
+  return messageOf(error instanceof KvorumError ? new KvorumError(error.code) : error);
 }

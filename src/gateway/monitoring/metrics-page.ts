@@ -20,6 +20,7 @@ import type { WatchStreams } from '../v3/watch.ts';
 import { HealthCounts } from './health-counts.ts';
 import { METRICS_TEXT_TYPE, metricsText } from './metrics-text.ts';
 import { processFamilies } from './process-metrics.ts';
+import { withPublicLabels } from './public-labels.ts';
 import { mergeFamilies, sumFamilies } from './sum-metrics.ts';
 
 /** The sources of the metrics. */
@@ -60,7 +61,9 @@ async function handleMetrics(
     respondText(exchange, 503, `the node did not answer within ${METRICS_TIMEOUT_MS} ms\n`);
     return;
   }
-  const own = reply.families.map((family) => withMemberIds(family, node.clusterId));
+  const own = reply.families.map((family) =>
+    withMemberIds(withPublicLabels(family), node.clusterId),
+  );
   const families = [...mergeFamilies(own, await gather()), ...processFamilies(node.clock)];
   const type = { 'content-type': METRICS_TEXT_TYPE };
   respondWith(exchange, 200, type, metricsText(families));

@@ -27,22 +27,22 @@ function showMember({ ID: id, name, peerURLs, clientURLs }: Member): Json {
 }
 
 /** Returns all members. */
-export async function listMembers(node: NodeClient): Promise<Json> {
-  return { members: membersOf(node, await report(node)).map(showMember) };
+export async function listMembers(node: NodeClient, caller: Caller): Promise<Json> {
+  return { members: membersOf(node, await report(node, caller)).map(showMember) };
 }
 
 /** Returns the client URLs of all members, sorted and comma-separated. */
-export async function listMachines(node: NodeClient): Promise<string> {
-  const members = membersOf(node, await report(node));
+export async function listMachines(node: NodeClient, caller: Caller): Promise<string> {
+  const members = membersOf(node, await report(node, caller));
   const urls = members.flatMap(({ clientURLs }) => clientURLs);
   return urls.sort().join(', ');
 }
 
 /** Returns the leader. */
-export async function getLeader(node: NodeClient): Promise<Json> {
+export async function getLeader(node: NodeClient, caller: Caller): Promise<Json> {
   const { leader } = await node.requestLocal({ type: FrameType.Status });
   const id = memberIdOf(node.clusterId, leader);
-  const members = id === 0n ? [] : membersOf(node, await report(node));
+  const members = id === 0n ? [] : membersOf(node, await report(node, caller));
   const found = members.find((each) => each.ID === id);
   if (found === undefined) throw new MessageError(503, 'During election');
   return showMember(found);
@@ -77,8 +77,8 @@ export async function removeMember(node: NodeClient, caller: Caller, name: strin
   await changeAsEtcd(node, caller, { remove: await find(node, name) });
 }
 
-function report(node: NodeClient): Promise<MembersReport> {
-  return node.requestLocal(KNOWN_MEMBERS, node.timeoutMs, GATEWAY_CALLER);
+function report(node: NodeClient, caller: Caller = GATEWAY_CALLER): Promise<MembersReport> {
+  return node.requestLocal(KNOWN_MEMBERS, node.timeoutMs, caller);
 }
 
 /** Returns the node ID for a hexadecimal member ID. */

@@ -8,7 +8,7 @@ import { type Json, printJson } from '../../base/go-json.ts';
 import { hasMoreParts } from '../../base/json-parts.ts';
 import type { Budget } from '../calls/budget.ts';
 import type { NodeClient } from '../calls/node-client.ts';
-import type { Caller } from '../calls/principal.ts';
+import { type Caller, GATEWAY_CALLER } from '../calls/principal.ts';
 import { isBrowserGet } from '../http/access-rules.ts';
 import { type Exchange, respondText, respondWith, TEXT_TYPE } from '../http/exchange.ts';
 import type { Siblings } from '../threads/siblings.ts';
@@ -59,8 +59,17 @@ export class V2Api {
   readonly #collectCounts: () => Promise<readonly StoreCountsSnapshot[]>;
   readonly #clusterHeader: { readonly 'x-etcd-cluster-id': string };
   readonly #startedMs: number;
+  readonly #isListPublic: boolean;
 
-  constructor(node: NodeClient, hash: HashPassword, siblings: Siblings, budget: Budget) {
+  /** @param isListPublic the members are listed without a login */
+  constructor(
+    node: NodeClient,
+    hash: HashPassword,
+    siblings: Siblings,
+    budget: Budget,
+    isListPublic: boolean,
+  ) {
+    this.#isListPublic = isListPublic;
     this.#node = node;
     this.#hash = hash;
     this.#budget = budget;
@@ -111,10 +120,13 @@ export class V2Api {
 
   #serveMachines(exchange: Exchange): void {
     if (!allowsMethod(exchange, ['GET', 'HEAD'])) return;
-    void members.listMachines(this.#node).then(
-      (text) => respondWith(exchange, 200, { 'content-type': TEXT_TYPE }, text),
-      (error: unknown) => respondError(exchange, error),
-    );
+    this.#respond(exchange, '', { 'content-type': TEXT_TYPE }, async ({ caller }) => ({
+      text: await members.listMachines(this.#node, this.#listerFor(caller)),
+    }));
+  }
+
+  #listerFor(caller: Caller): Caller {
+    return this.#isListPublic ? GATEWAY_CALLER : caller;
   }
 
   #serveStats(exchange: Exchange, name: string): boolean {
@@ -140,8 +152,9 @@ export class V2Api {
     this.#respond(exchange, rest, this.#clusterHeader, async ({ caller, body }) => {
       const node = this.#node;
       if (method === 'GET') {
-        if (rest === '') return jsonResult(await members.listMembers(node));
-        if (rest === 'leader') return jsonResult(await members.getLeader(node));
+        const lister = this.#listerFor(caller);
+        if (rest === '') return jsonResult(await members.listMembers(node, lister));
+        if (rest === 'leader') return jsonResult(await members.getLeader(node, lister));
         throw new MessageError(404, 'Not found');
       }
       if (method === 'DELETE') {

@@ -123,7 +123,7 @@ function waitOf(facts: WaitFacts): Wait | undefined {
 function waitFamily(wait: Wait | undefined): MetricFamily {
   return gauge(
     WAIT_METRIC,
-    'Why this member does not serve yet, and what to do about it.',
+    'Present while this member does not serve yet. `kvorum status` shows why.',
     wait === undefined ? [] : [{ labels: Object.entries(wait), value: 1 }],
   );
 }

@@ -1,4 +1,7 @@
-/** The metrics of continuous backup. `kvorum status` and the web UI read them too. */
+/**
+ * The metrics of continuous backup. `kvorum status` and the web UI read them too, with the labels
+ * that /metrics leaves out (gateway/monitoring/public-labels.ts).
+ */
 
 import type { BackupProgress } from '../../../include/backup.ts';
 import type { MetricFamily } from '../../../include/metrics.ts';
@@ -29,14 +32,14 @@ export function backupFamilies(state: BackupState, nowMs: number): MetricFamily[
       ? []
       : [{ labels: [['error', text.slice(0, ERROR_LENGTH_MAX)] as const], value: 1 }];
   return [
-    gauge('kvorum_backup_info', 'Always 1; the label is the backup target.', [
+    gauge('kvorum_backup_info', 'Always 1 on a member that has a backup target.', [
       { labels: [['target', target]], value: 1 },
     ]),
     gauge('kvorum_backup_active', 'Whether this member runs the backups.', isActive),
     gauge('kvorum_backup_failing', 'Whether backups on this member are failing.', error !== ''),
     gauge(
       'kvorum_backup_error_info',
-      'Present while backups are failing; the label is the last error.',
+      'Present while backups are failing. `kvorum status` shows the error.',
       errorSamples(error),
     ),
     gauge(
@@ -46,7 +49,7 @@ export function backupFamilies(state: BackupState, nowMs: number): MetricFamily[
     ),
     gauge(
       'kvorum_backup_retention_error_info',
-      'Present while expired backups cannot be removed; the label is the last error.',
+      'Present while expired backups cannot be removed. `kvorum status` shows the error.',
       errorSamples(retentionError),
     ),
     gauge(

@@ -432,7 +432,7 @@ const CLIENT_PORT_SETTINGS = inGroup(SettingGroup.ClientPort, {
   'public-member-list': {
     type: BOOLEAN,
     default: false,
-    description: "Serve etcd's MemberList call without a valid login, as older etcd releases do",
+    description: "List the members to etcd's clients without a login, as older etcd releases do",
   },
   'report-version': {
     type: ETCD_RELEASE,

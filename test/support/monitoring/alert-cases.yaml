@@ -53,11 +53,11 @@ tests:
   - name: "KvorumForeignNode: two members refuse one node, and another gives way at once"
     interval: 1m
     input_series:
-      - series: 'kvorum_foreign_node_info{job="kvorum", instance="a", address="x", history="1"}'
+      - series: 'kvorum_foreign_node_info{job="kvorum", instance="a", foreign_id="1", history="1"}'
         values: _x4 1x10
-      - series: 'kvorum_foreign_node_info{job="kvorum", instance="b", address="x", history="1"}'
+      - series: 'kvorum_foreign_node_info{job="kvorum", instance="b", foreign_id="1", history="1"}'
         values: _x4 1x10
-      - series: 'kvorum_foreign_node_info{job="kvorum", instance="a", address="y", history="2"}'
+      - series: 'kvorum_foreign_node_info{job="kvorum", instance="a", foreign_id="2", history="2"}'
         values: _x4 1 stale
     promql_expr_test:
       - expr: &KvorumForeignNode >-
@@ -67,7 +67,7 @@ tests:
         exp_samples: []
       - expr: *KvorumForeignNode
         eval_time: 6m
-        exp_samples: [{ labels: '{job="kvorum", address="x", history="1"}', value: 1 }]
+        exp_samples: [{ labels: '{job="kvorum", foreign_id="1", history="1"}', value: 1 }]
   - name: "KvorumLearnerLagging: one of two learners falls behind"
     interval: 1m
     input_series:

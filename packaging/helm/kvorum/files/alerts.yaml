@@ -48,16 +48,16 @@ groups:
           summary: The leader of {{ $labels.job }} cannot reach member {{ $labels.Remote }}.
           remedy: Start that member, open its peer port, or remove it with `kvorum member remove`.
       - alert: KvorumForeignNode
-        expr: max by (namespace, job, address, history) (kvorum_foreign_node_info{job=~".*kvorum.*"})
+        expr: max by (namespace, job, foreign_id, history) (kvorum_foreign_node_info{job=~".*kvorum.*"})
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: >-
-            {{ $labels.job }} refuses a node at {{ $labels.address }} that has other data (history
+            {{ $labels.job }} refuses a node with ID {{ $labels.foreign_id }} that has other data (history
             {{ $labels.history }}). Clients that reach that node may be using another cluster.
           remedy: >-
             Run `kvorum diagnose` with the members of both sides before you stop anything. Each side
-            reports the other, so that address may be a healthy member. See
+            reports the other, so that node may be a healthy member. See
             "Resolve a conflict" in the manual.
       - alert: KvorumFrequentLeaderChanges
         expr: increase(etcd_server_leader_changes_seen_total{job=~".*kvorum.*"}[15m]) > 4
