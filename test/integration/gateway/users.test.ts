@@ -318,7 +318,9 @@ t.test('health and metrics need no login, but setting the log level needs root',
 });
 
 t.test('--public-member-list opens the member list, and no other call', async (t) => {
-  const { callers } = await startGuarded(t, [], 1, ['--public-member-list']);
+  const { callers, endpoint } = await startGuarded(t, [], 1, ['--public-member-list']);
+  for (const path of ['members', 'members/leader', 'machines'])
+    t.match(await (await fetch(`http://${endpoint}/v2/${path}`)).text(), endpoint, path);
   for (const caller of callers) {
     for (const [token, rejection] of [
       [undefined, NOBODY],
