@@ -26,6 +26,7 @@ import {
 } from '../../../include/rpc.ts';
 import type { Timer } from '../../base/clock.ts';
 import { BCRYPT_COST, Passwords } from '../../base/passwords/passwords.ts';
+import { Cell } from '../../model/admission-table.ts';
 import { digestOf } from '../../model/token-digest.ts';
 import { encodeCommand } from '../../rpc/codecs/command.ts';
 import { checkTlsRole } from '../../rpc/connections/check-tls-role.ts';
@@ -36,8 +37,9 @@ import { Logins } from '../identity/logins.ts';
 import { TOKEN_TICKS, TOKEN_TTL_MS, TokenExpiry } from '../identity/token-expiry.ts';
 import type { Member } from '../member/member.ts';
 import { NO_FLOW_CONTROL, type Responder } from '../respond/responder.ts';
+import { verdictOf } from '../standing/member-state.ts';
 import type { ClientResponder } from './client-responder.ts';
-import { handleRead } from './handlers.ts';
+import { handleRead, startRead } from './handlers.ts';
 import { admitJoiner, configurationFor, type Joiner } from './joiner.ts';
 import { isFromMember } from './peer-port.ts';
 
@@ -234,7 +236,7 @@ export class Authenticator {
       else this.#completeLogin(responder, id, identity);
     };
     const origin = responder.isGateway ? login.origin : responder.origin;
-    this.#logins.check({ user, password, origin }, (then) => this.#catchUp(then), end);
+    this.#logins.check({ user, password, origin }, (then) => this.#catchUpWithUsers(then), end);
   }
 
   /**
@@ -366,16 +368,34 @@ export class Authenticator {
   /** Waits until this member has applied all acknowledged writes. Passes on the error, or 0. */
   #catchUp(then: (rejection: ErrorCode | 0) => void): void {
     const request = { type: FrameType.MemberList, body: { serializable: false } } as const;
-    const waiting: Responder = {
-      ...NO_FLOW_CONTROL,
-      principal: CLUSTER,
-      respond: () => then(0),
-      // Drop the detail, which names unreachable members: the client is not authenticated yet.
-      reject: (_id, code) => then(code),
-      redirect: () => then(ErrorCode.NoLeader),
-    };
-    handleRead(this.#member, waiting, 0, request);
+    handleRead(this.#member, responderFor(then), 0, request);
   }
+
+  /**
+   * Waits only for the changes of users, as an early list of alarms does. An operator can then log
+   * in while a write waits for a hung disk (read/pending-changes.ts).
+   */
+  #catchUpWithUsers(then: (rejection: ErrorCode | 0) => void): void {
+    const member = this.#member;
+    if (verdictOf(member.facts, 'alarm-list', true) !== Cell.Serve) return this.#catchUp(then);
+    // A halted store lists its alarms without having applied those changes.
+    const waiting = responderFor((rejection) =>
+      rejection === 0 && member.store.isHalted() ? this.#catchUp(then) : then(rejection),
+    );
+    startRead(member, waiting, 0, { type: FrameType.AlarmList }, undefined, true);
+  }
+}
+
+/** Returns the responder of a read that the member makes only to wait. */
+function responderFor(then: (rejection: ErrorCode | 0) => void): Responder {
+  return {
+    ...NO_FLOW_CONTROL,
+    principal: CLUSTER,
+    respond: () => then(0),
+    // Drop the detail, which names unreachable members: the client is not authenticated yet.
+    reject: (_id, code) => then(code),
+    redirect: () => then(ErrorCode.NoLeader),
+  };
 }
 
 function secretsMatch(secret: Buffer, expected: Buffer | undefined): boolean {

@@ -8,6 +8,7 @@ import { downloadSnapshot } from '../../../../src/client/operations/snapshot-dow
 import { parseEndpoint } from '../../../../src/client/routing/endpoint.ts';
 import { writeRequest } from '../../../../src/rpc/codecs/request.ts';
 import { openTcp } from '../../../../src/rpc/connections/dial.ts';
+import { addUser, enableAuth, PASSWORD } from '../../../support/node/admit/auth-fixture.ts';
 import { dropAcknowledgements, relayedTo } from '../../../support/node/admit/relayed-client.ts';
 import { GrowingCluster } from '../../../support/node/growing-cluster.ts';
 import { CLIENT_HELLO, RawClient } from '../../../support/rpc/raw-client.ts';
@@ -55,6 +56,22 @@ t.test('the leader and a follower whose disk hangs list the alarms', async (t) =
   for (const ticket of tickets) follower.synced(ticket);
   restore();
   await put;
+});
+
+t.test('an operator logs in with a password beside such an entry', async (t) => {
+  const cluster = await GrowingCluster.start(t, { electionMs: 5_000 });
+  await cluster.growToThree();
+  const root = await enableAuth(t, [`127.0.0.1:${cluster.ports.get(0)}`]);
+  await addUser(root, 'ann', 'a');
+  const atFollower = relayedTo(t, cluster, 1, { user: 'root', password: PASSWORD });
+  await atFollower.put('a', 'old');
+  const { member: leader } = cluster.nodes.get(0)!;
+  const restore = dropAcknowledgements(leader);
+  await atFollower.put('a', 'new');
+  t.ok(leader.raft.announcedIndex > leader.raft.log.commitIndex);
+  const ann = cluster.client([0], { user: 'ann', password: PASSWORD });
+  t.strictSame((await ann.alarms()).alarms, []);
+  restore();
 });
 
 t.test('a list of alarms waits for an alarm that a follower has applied', async (t) => {
