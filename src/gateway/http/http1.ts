@@ -8,11 +8,12 @@ import {
   STATUS_CODES,
 } from 'node:http';
 import type { Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
 import { type AccessRules, DEFAULT_ACCESS } from '../../../include/gateway.ts';
 import { countPassedBytes } from '../../base/garbage.ts';
 import { Outbox, type Outboxes } from '../calls/outbox.ts';
 import { HEADER_LIST_BYTES_MAX } from '../http2/hpack.ts';
-import { findRejection, maySendCookies, type Rejection } from './access-rules.ts';
+import { findRejection, maySendCookies } from './access-rules.ts';
 import {
   backlogOf,
   type Exchange,
@@ -29,6 +30,11 @@ import {
 } from './request-timeouts.ts';
 import type { WebSocketExchange } from './web-socket.ts';
 
+const HAS_BODY = {
+  status: 400,
+  text: 'kvorum: a WebSocket handshake cannot have a body; send the request as a message\n',
+};
+
 /** Returns the method that a WebSocket on a path stands for; undefined if the path has none. */
 function webSocketMethodOf(target = ''): 'POST' | 'GET' | undefined {
   const { path } = splitTarget(target);
@@ -42,12 +48,16 @@ function wantsWebSocket({ method, url, headers }: IncomingMessage): boolean {
   return isRequested && webSocketMethodOf(url) !== undefined;
 }
 
+function announcesBody({ headers }: IncomingMessage): boolean {
+  return headers['transfer-encoding'] !== undefined || Number(headers['content-length']) > 0;
+}
+
 function headerOf({ headers }: IncomingMessage, name: string): string | undefined {
   const value = headers[name];
   return Array.isArray(value) ? value[0] : value;
 }
 
-function rejectUpgrade(socket: Socket, { status, text }: Rejection): void {
+function rejectUpgrade(socket: Socket, { status, text }: { status: number; text: string }): void {
   const lines = [
     `HTTP/1.1 ${status} ${STATUS_CODES[status]}`,
     `Content-Type: ${TEXT_TYPE}`,
@@ -90,8 +100,11 @@ export class Http1Server {
         if (pipeline !== undefined) onExchange(new Http1Exchange(pipeline, request, response));
       },
     );
-    this.#server.on('upgrade', (request: IncomingMessage, socket: Socket, head: Buffer) => {
-      socket.on('error', () => undefined); // 'close' follows
+    this.#server.on('upgrade', (request: IncomingMessage, stream: Duplex, head: Buffer) => {
+      const { socket } = request;
+      for (const each of [socket, stream]) each.on('error', () => undefined); // 'close' follows
+      // Until a body has arrived, node:http passes a stream in place of the socket.
+      if (announcesBody(request)) return rejectUpgrade(socket, HAS_BODY);
       const sent = { method: 'GET', header: (name: string) => headerOf(request, name) };
       const rejection = findRejection(access, sent);
       if (rejection !== undefined) return rejectUpgrade(socket, rejection);

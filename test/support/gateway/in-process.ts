@@ -32,7 +32,9 @@ export type InProcess = {
 export async function startInProcess(
   t: Test,
   limits: Pick<GatewayOptions, 'connectionsMax' | 'hasV2' | 'release' | 'bcryptCost' | 'secret'> &
-    Partial<Pick<GatewayOptions, 'clock' | 'checksReconfiguration'>> = {},
+    Partial<
+      Pick<GatewayOptions, 'clock' | 'checksReconfiguration' | 'tls' | 'listens' | 'hasUi'>
+    > = {},
   nodeOptions: Partial<NodeOptions> = {},
 ): Promise<InProcess> {
   const stateVersionMemory = createStateVersionMemory();
