@@ -130,7 +130,8 @@ export const CONNECTIONS_UNCHECKED = 1_000;
 
 /**
  * Bytes of memory that must be free for a further client connection, once a port has more than
- * CONNECTIONS_UNCHECKED. Otherwise it is refused with TooManyConnections.
+ * CONNECTIONS_UNCHECKED. With TLS, TLS_WRITE_BYTES_MAX for each open one must be free too.
+ * Otherwise it is refused with TooManyConnections.
  */
 export const CONNECTIONS_SPARE_BYTES: number = 64 * MIB;
 

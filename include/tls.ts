@@ -133,3 +133,9 @@ export type CertificateNames = {
   /** Hexadecimal, upper case. */
   readonly serialNumber: string;
 };
+
+/**
+ * Bytes that a TLS connection encrypts at a time: one record, which fits the smallest buffer that
+ * Node.js keeps for the connection. More waits in the queues that the budget counts.
+ */
+export const TLS_WRITE_BYTES_MAX = 16_000;

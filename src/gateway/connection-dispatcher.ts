@@ -126,7 +126,7 @@ export class ConnectionDispatcher {
   readonly accept = (socket: Socket, address: ListenAddress): void => {
     const { isSecure, acceptsPlain, isForMetrics } = address;
     socket.setKeepAlive(true, KEEP_ALIVE_MS);
-    const rejection = this.#options.traffic.add(socket, isForMetrics);
+    const rejection = this.#options.traffic.add(socket, isForMetrics, isSecure);
     if (rejection !== undefined) {
       // The protocol is not known yet, so the gateway cannot send an error.
       this.#rejections.add(rejection, remoteOf(socket));

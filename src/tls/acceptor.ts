@@ -30,6 +30,7 @@ import { Handshakes } from './handshakes.ts';
 import { isValidFor, namesOf } from './names.ts';
 import { nodeTls } from './node-tls.ts';
 import { checkClientCertificate, isRevokedAt, type ServerSide } from './server-side.ts';
+import { sliceWrites } from './sliced-writes.ts';
 
 /** The TLS record type of a handshake, which is the first byte of a TLS connection. */
 const HANDSHAKE_RECORD = 0x16;
@@ -173,6 +174,7 @@ export class TlsAcceptor {
     if (socket !== undefined) this.#endHandshake(socket);
     this.#pacer.countFinished();
     stream.on('error', () => undefined); // 'close' follows
+    sliceWrites(stream);
     const side = this.#sideFor(stream.servername);
     const presented = wantsCertificate(side) ? stream.getPeerX509Certificate() : undefined;
     const rejection = checkClientCertificate(side, this.#sides, stream, presented);

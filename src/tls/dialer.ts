@@ -16,6 +16,7 @@ import { nodeTls } from './node-tls.ts';
 import { isRevoked } from './revocation.ts';
 import { Trust } from './secure-context.ts';
 import { credentialFiles, type FileSettings } from './server-side.ts';
+import { sliceWrites } from './sliced-writes.ts';
 
 /** Opens a plaintext stream to a host or a `unix:PATH`. */
 export type OpenPlain = (address: string, port: number, ip?: string) => Duplex;
@@ -78,6 +79,7 @@ export class TlsDialer {
       checkServerIdentity: () => this.#check(stream, address),
       ...this.#serverName(address),
     });
+    sliceWrites(stream);
     if (this.#options.isPlainAllowed === true) {
       stream.once('error', (cause) => {
         if (NO_TLS_CODES.includes(tlsCode(cause))) this.#plaintextEndpoints.add(endpoint);

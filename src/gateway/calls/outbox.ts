@@ -27,7 +27,7 @@ const TICK_MS = 1_000;
 /** Connections that have a turn at once. Two keep both the node and the gateway busy. */
 const TURNS_MAX = 2;
 
-/** A holder of unread bytes: an HTTP/2 stream, or the Outbox of a connection without streams. */
+/** A holder of unread bytes: an HTTP/2 stream, or the Outbox for what waits in its socket. */
 export type Unread = {
   readonly outbox: Outbox;
   readonly queuedBytes: number;
@@ -59,7 +59,7 @@ export class Outbox implements Unread {
   readonly turns: TurnAccount = new TurnAccount((bytes) => this.all.admitsWrite(this, bytes));
   readonly outbox: Outbox = this;
   readonly waitsForConnection = true;
-  /** The backlog of a connection without streams. */
+  /** The backlog of the socket. */
   queuedBytes = 0;
   /** The backlogs and reservations of all its streams. */
   heldBytes = 0;
@@ -67,6 +67,8 @@ export class Outbox implements Unread {
   readTick = 0;
   readonly #disconnect: () => void;
   readonly #socket: object;
+  /** Ends each `hold` that is in force. */
+  #releases: Set<() => void> | undefined;
   #isClosed = false;
 
   /** @param disconnect closes the connection */
@@ -106,13 +108,34 @@ export class Outbox implements Unread {
   setQueuedBytes(bytes: number): void {
     if (this.#isClosed || bytes === this.queuedBytes) return;
     const deltaBytes = bytes - this.queuedBytes;
-    this.queuedBytes = bytes;
-    this.all.charge(deltaBytes);
-    this.all.changed(this, deltaBytes);
+    this.#grow(deltaBytes, deltaBytes);
+  }
+
+  /**
+   * Adds a write to the backlog of a connection with streams, until the result is called.
+   *
+   * @param copiedBytes the memory that the write has of its own
+   * @param shared the buffers that it refers to
+   */
+  hold(sizeBytes: number, copiedBytes: number, shared: readonly Buffer[]): () => void {
+    const { all } = this;
+    this.#releases ??= new Set();
+    const releases = this.#releases;
+    const release = (): void => {
+      if (!releases.delete(release)) return;
+      for (const buffer of shared) all.release(buffer);
+      this.#grow(-sizeBytes, -copiedBytes);
+    };
+    if (this.#isClosed) return release;
+    releases.add(release);
+    for (const buffer of shared) all.retain(buffer);
+    this.#grow(sizeBytes, copiedBytes);
+    return release;
   }
 
   /** Releases the backlog after the connection has closed. */
   close(): void {
+    for (const release of this.#releases ?? []) release();
     this.setQueuedBytes(0);
     this.#isClosed = true;
   }
@@ -121,6 +144,12 @@ export class Outbox implements Unread {
   evict(): void {
     this.close();
     this.#disconnect();
+  }
+
+  #grow(backlogBytes: number, memoryBytes: number): void {
+    this.queuedBytes += backlogBytes;
+    this.all.charge(memoryBytes);
+    this.all.changed(this, backlogBytes);
   }
 }
 

@@ -48,11 +48,11 @@ export class ClientTraffic {
    *   because clients have used up their descriptors
    * @returns an error if it exceeds a connection limit
    */
-  add(socket: Socket, isForMetrics = false): KvorumError | undefined {
+  add(socket: Socket, isForMetrics = false, isSecure = false): KvorumError | undefined {
     const address = socket.remoteAddress ?? 'unknown';
     const rejection =
       checkDescriptor(socket, isForMetrics ? 'peer' : 'client') ??
-      this.#quota.acquire(address, isForMetrics);
+      this.#quota.acquire(address, isForMetrics, isSecure);
     if (rejection !== undefined) {
       this.refusedCount += 1;
       return rejection;

@@ -5,9 +5,7 @@ import { ErrorCode, type KvorumError } from '../../../include/rpc.ts';
 import type { Clock } from '../../base/clock.ts';
 import { writeError } from '../../rpc/codecs/connection.ts';
 import { encodeFrames } from '../../rpc/frames/encode-body.ts';
-import { SegmentPool } from '../../rpc/frames/segment-pool.ts';
-import { H2Error, H2Frame } from '../http2/frames.ts';
-import { Output } from '../http2/output.ts';
+import { FRAME_HEAD_BYTES, H2Error, H2Frame } from '../http2/frames.ts';
 
 /** Time the client has to send its first bytes and read the response. */
 const LINGER_MS = 1_000;
@@ -22,7 +20,7 @@ export function rejectConnection(socket: Socket, error: KvorumError, clock: Cloc
   socket.once('close', () => timer.cancel());
   socket.once('data', (head: Buffer) => {
     socket.on('data', () => undefined);
-    if (head.toString('latin1', 0, 3) === 'PRI') sendGoAway(socket, error.message);
+    if (head.toString('latin1', 0, 3) === 'PRI') socket.write(goAwayOf(error.message));
     else if (head[0] === 0) socket.write(nativeErrorOf(error));
     else socket.write(httpResponseOf(error));
     socket.end();
@@ -42,14 +40,13 @@ function httpResponseOf({ code, message }: KvorumError): string {
   return `HTTP/1.1 ${status}\r\n${headers}\r\n\r\n${text}`;
 }
 
-/** Sends the HTTP/2 server preface, then a GOAWAY whose text gRPC clients display. */
-function sendGoAway(socket: Socket, text: string): void {
-  const output = new Output(socket, new SegmentPool());
-  output.frame(H2Frame.Settings, 0, 0, 0);
+/** Returns the HTTP/2 server preface, and a GOAWAY whose text gRPC clients display. */
+function goAwayOf(text: string): Buffer {
   const bytes = Buffer.from(text);
-  output.frame(H2Frame.GoAway, 0, 0, 8 + bytes.length);
-  output.u32(0);
-  output.u32(H2Error.InadequateSecurity);
-  output.bytes(bytes);
-  output.flush();
+  const head = Buffer.alloc(2 * FRAME_HEAD_BYTES + 8);
+  head[3] = H2Frame.Settings;
+  head.writeUIntBE(8 + bytes.length, FRAME_HEAD_BYTES, 3);
+  head[FRAME_HEAD_BYTES + 3] = H2Frame.GoAway;
+  head.writeUInt32BE(H2Error.InadequateSecurity, head.length - 4);
+  return Buffer.concat([head, bytes]);
 }

@@ -135,7 +135,7 @@ export class Http2Connection implements StreamOwner {
       () => this.#fail(H2Error.EnhanceYourCalm, 'unread'),
       socket,
     );
-    this.#sender = new Sender(socket, options.flushQueue, this.#guard);
+    this.#sender = new Sender(socket, options.flushQueue, this.#guard, this.outbox);
     this.#probe = new WindowProbe(options.clock, (payload) => this.#sender.pingAck(payload));
     readSocket(socket, (chunk) => this.#onChunk(chunk));
     socket.allowHalfOpen = true; // or Node would close it without waiting for the queue
@@ -179,8 +179,8 @@ export class Http2Connection implements StreamOwner {
     this.#sender.headers(stream, block, isEnd);
   }
 
-  sendData(stream: Http2Stream, bytes: Buffer): number {
-    const sentBytes = this.#sender.data(stream, bytes);
+  sendData(stream: Http2Stream, bytes: Buffer, start: number): number {
+    const sentBytes = this.#sender.data(stream, bytes, start);
     this.#probe.onData(sentBytes);
     return sentBytes;
   }

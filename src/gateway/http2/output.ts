@@ -5,12 +5,16 @@
  * Invariant: every flush returns the segments to the pool. The socket gets a copy of any of their
  * bytes that the kernel has not accepted, so a client that does not read pins only the memory that
  * is counted against it. A large payload stays in use until `afterWrite` calls back.
+ *
+ * What waits in the socket counts as unread, apart from the first SMALL_MESSAGE_BYTES.
  */
 
 import type { Duplex } from 'node:stream';
+import { SMALL_MESSAGE_BYTES } from '../../../include/memory.ts';
 import { Ring } from '../../base/ring.ts';
 import { writeAtOnce, writeRest } from '../../rpc/connections/write-socket.ts';
 import type { Segment, SegmentPool } from '../../rpc/frames/segment-pool.ts';
+import type { Outbox } from '../calls/outbox.ts';
 import { FRAME_HEAD_BYTES } from './frames.ts';
 
 /** Larger payloads are written by reference. Smaller ones fit in any segment. */
@@ -22,6 +26,7 @@ const NO_BYTES: Buffer = Buffer.alloc(0);
 export class Output {
   readonly #socket: Duplex;
   readonly #pool: SegmentPool;
+  readonly #outbox: Outbox;
   readonly #segments: Segment[] = [];
   /** The current segment. Bytes from `#start` to `#position` are not yet in `#parts`. */
   #bytes: Buffer = NO_BYTES;
@@ -30,6 +35,8 @@ export class Output {
   /** The buffers to write, in order. `#pooledSlots` lists those that are views of segments. */
   #parts: Buffer[] = [];
   #pooledSlots: number[] = [];
+  /** The buffers of which the other parts are views. */
+  #wholes: Buffer[] = [];
   #partBytes = 0;
   /** The writes that were passed to the socket's queue, and those of them that have completed. */
   #queuedCount = 0;
@@ -39,9 +46,10 @@ export class Output {
   readonly #flushed: Ring<{ readonly writeCount: number; readonly onDone: () => void }> =
     new Ring();
 
-  constructor(socket: Duplex, pool: SegmentPool) {
+  constructor(socket: Duplex, pool: SegmentPool, outbox: Outbox) {
     this.#socket = socket;
     this.#pool = pool;
+    this.#outbox = outbox;
   }
 
   /** Bytes not yet passed to the socket. */
@@ -78,12 +86,18 @@ export class Output {
     this.#position += 4;
   }
 
-  /** Appends bytes. @param source retained if large, so it must not change until written */
-  bytes(source: Buffer): void {
+  /**
+   * Appends bytes.
+   *
+   * @param source retained if large, so it must not change until written
+   * @param whole the buffer that `source` is a part of, which other connections may send too
+   */
+  bytes(source: Buffer, whole: Buffer = source): void {
     const count = source.length;
     if (count > COPY_BYTES_MAX) {
       this.#finishPart();
       this.#parts.push(source);
+      if (this.#wholes.at(-1) !== whole) this.#wholes.push(whole);
       this.#partBytes += count;
       return;
     }
@@ -117,17 +131,32 @@ export class Output {
     const count = this.pendingBytes;
     this.#finishPart();
     const parts = this.#parts;
+    const held = this.#wholes;
     const taken = writeAtOnce(this.#socket, parts);
-    if (taken < count)
-      for (const slot of this.#pooledSlots) parts[slot] = Buffer.from(parts[slot]!);
+    let copiedBytes = 0;
+    if (taken < count) {
+      for (const slot of this.#pooledSlots) {
+        parts[slot] = Buffer.from(parts[slot]!);
+        copiedBytes += parts[slot].length;
+      }
+    }
     while (this.#segments.length > 0) this.#pool.release(this.#segments.pop()!);
     this.#switchBuffer(NO_BYTES);
     this.#parts = [];
     this.#pooledSlots = [];
+    this.#wholes = [];
     this.#partBytes = 0;
     if (taken === count) return;
     this.#queuedCount += 1;
-    writeRest(this.#socket, parts, taken, this.#onWritten);
+    const restBytes = count - taken;
+    if (this.#socket.writableLength + restBytes <= SMALL_MESSAGE_BYTES) {
+      return writeRest(this.#socket, parts, taken, this.#onWritten);
+    }
+    const release = this.#outbox.hold(restBytes, copiedBytes, held);
+    writeRest(this.#socket, parts, taken, (error) => {
+      release();
+      this.#onWritten(error);
+    });
   }
 
   #finishPart(): void {

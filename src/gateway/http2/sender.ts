@@ -5,6 +5,7 @@
 
 import type { Duplex } from 'node:stream';
 import type { FlushQueue } from '../../rpc/frames/flush-queue.ts';
+import type { Outbox } from '../calls/outbox.ts';
 import type { FloodGuard } from './flood-guard.ts';
 import {
   ConnectionError,
@@ -45,11 +46,16 @@ export class Sender {
   #isSocketFull = false;
   #isClosed = false;
 
-  constructor(socket: Duplex, flushQueue: Pick<FlushQueue, 'add' | 'pool'>, guard: FloodGuard) {
+  constructor(
+    socket: Duplex,
+    flushQueue: Pick<FlushQueue, 'add' | 'pool'>,
+    guard: FloodGuard,
+    outbox: Outbox,
+  ) {
     this.#socket = socket;
     this.#flushQueue = flushQueue;
     this.#guard = guard;
-    this.#output = new Output(socket, flushQueue.pool);
+    this.#output = new Output(socket, flushQueue.pool, outbox);
     socket.on('drain', () => this.#onDrain());
   }
 
@@ -90,23 +96,27 @@ export class Sender {
     this.#schedule();
   }
 
-  /** Sends as much as is allowed and returns the byte count. A blocked stream is resumed later. */
-  data(stream: Http2Stream, bytes: Buffer): number {
-    const allowed = Math.min(bytes.length, this.#window, stream.sendWindow);
+  /**
+   * Sends as much from `start` on as is allowed, and returns the byte count. A blocked stream is
+   * resumed later.
+   */
+  data(stream: Http2Stream, bytes: Buffer, start: number): number {
+    const allowed = Math.min(bytes.length - start, this.#window, stream.sendWindow);
     let count = 0;
-    // What the socket cannot take stays with the stream, where it counts as unread.
+    // What the socket cannot take stays with the stream.
     while (count < allowed && !this.#isSocketFull) {
-      const end = Math.min(allowed, count + this.#frameBytesMax);
-      const part = end - count === bytes.length ? bytes : bytes.subarray(count, end);
-      count = end;
+      const partBytes = Math.min(allowed - count, this.#frameBytesMax);
+      const at = start + count;
+      const part = partBytes === bytes.length ? bytes : bytes.subarray(at, at + partBytes);
+      count += partBytes;
       this.#output.frame(H2Frame.Data, 0, stream.id, part.length);
-      this.#output.bytes(part);
+      this.#output.bytes(part, bytes);
       this.#guard.onResponseFrame(part.length);
       if (this.#output.pendingBytes > SOCKET_QUEUED_BYTES_MAX) this.flush();
     }
     this.#window -= count;
     stream.sendWindow -= count;
-    if (count < bytes.length) this.#blocked.add(stream);
+    if (start + count < bytes.length) this.#blocked.add(stream);
     this.#schedule();
     return count;
   }

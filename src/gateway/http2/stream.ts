@@ -28,8 +28,8 @@ export type StreamListener = {
 /** The operations that a stream needs from its connection. */
 export type StreamOwner = {
   readonly sendHeaders: (stream: Http2Stream, block: Buffer, isEnd: boolean) => void;
-  /** Sends as many bytes as are allowed now, and returns their count. */
-  readonly sendData: (stream: Http2Stream, bytes: Buffer) => number;
+  /** Sends as many bytes from `start` on as are allowed now, and returns their count. */
+  readonly sendData: (stream: Http2Stream, bytes: Buffer, start: number) => number;
   readonly sendEnd: (stream: Http2Stream) => void;
   readonly sendReset: (stream: Http2Stream, code: number) => void;
   /** Calls back once the socket has written all that was sent. */
@@ -104,7 +104,7 @@ export class Http2Stream implements Unread {
   /** Sends response bytes. @param bytes retained, so they must not change until sent */
   write(bytes: Buffer): void {
     if (this.isEnded || bytes.length === 0) return;
-    const sent = this.queuedBytes > 0 ? 0 : this.#owner.sendData(this, bytes);
+    const sent = this.queuedBytes > 0 ? 0 : this.#owner.sendData(this, bytes, 0);
     if (sent === bytes.length || this.isEnded) return;
     this.#waiting ??= new Ring();
     this.#waiting.push(bytes);
@@ -172,12 +172,11 @@ export class Http2Stream implements Unread {
   #sendWaiting(): boolean {
     const waiting = this.#waiting;
     for (let next = waiting?.peek(); next !== undefined; next = waiting?.peek()) {
-      const rest = this.#sentBytes === 0 ? next : next.subarray(this.#sentBytes);
-      const sent = this.#owner.sendData(this, rest);
+      const sent = this.#owner.sendData(this, next, this.#sentBytes);
       if (this.isEnded) return false;
       this.#sentBytes += sent;
       this.#addQueued(-sent);
-      if (sent < rest.length) return false;
+      if (this.#sentBytes < next.length) return false;
       this.#sentBytes = 0;
       waiting?.shift();
       this.outbox.all.release(next);

@@ -6,6 +6,7 @@
 
 import { CONNECTIONS_SPARE_BYTES, CONNECTIONS_UNCHECKED } from '../../../include/memory.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
+import { TLS_WRITE_BYTES_MAX } from '../../../include/tls.ts';
 import { detectMemoryBytes } from '../../base/memory.ts';
 import { anonymousBytes } from '../../base/memory-use.ts';
 
@@ -43,9 +44,10 @@ export class ConnectionQuota {
    * Counts a new connection until `release`. Returns an error if it exceeds a limit.
    *
    * @param isVital a member or a liveness probe, which low memory must not lock out
+   * @param isSecure it has TLS, so it grows with its first large response, as the others may
    */
-  acquire(address: string, isVital = false): KvorumError | undefined {
-    const reason = this.#findExcess(address, this.#counts.add(address, 1), isVital);
+  acquire(address: string, isVital = false, isSecure = false): KvorumError | undefined {
+    const reason = this.#findExcess(address, this.#counts.add(address, 1), isVital, isSecure);
     if (reason === undefined) return undefined;
     this.release(address);
     return new KvorumError(ErrorCode.TooManyConnections, reason);
@@ -56,7 +58,12 @@ export class ConnectionQuota {
     this.#counts.add(address, -1);
   }
 
-  #findExcess(address: string, now: Counted, isVital: boolean): string | undefined {
+  #findExcess(
+    address: string,
+    now: Counted,
+    isVital: boolean,
+    isSecure: boolean,
+  ): string | undefined {
     const { inAll, perAddress } = this.#max;
     if (now.inAll > inAll)
       return `this node is at its limit of ${inAll} connections: try another node`;
@@ -65,7 +72,8 @@ export class ConnectionQuota {
       return `this node is at its limit of ${limit}: reuse connections`;
     }
     const isChecked = !isVital && now.inAll > CONNECTIONS_UNCHECKED;
-    if (isChecked && this.#measureSpareBytes() < CONNECTIONS_SPARE_BYTES) {
+    const growthBytes = isSecure ? now.inAll * TLS_WRITE_BYTES_MAX : 0;
+    if (isChecked && this.#measureSpareBytes() < CONNECTIONS_SPARE_BYTES + growthBytes) {
       const remedy = 'reuse connections, or give the member more memory';
       return `this node has no memory for more than ${now.inAll - 1} connections: ${remedy}`;
     }

@@ -370,7 +370,11 @@ export class Server {
       const isClient = hello.role === ConnectionRole.Client;
       const rejection =
         (isClient ? this.#peersOnly.get(connection) : undefined) ??
-        this.#quota.acquire(addressOf(connection), !isClient || connection.local !== undefined);
+        this.#quota.acquire(
+          addressOf(connection),
+          !isClient || connection.local !== undefined,
+          connection.accepted?.isSecure,
+        );
       if (rejection !== undefined) throw rejection;
     } else {
       this.#peerSlots.acquire(hello.role, hello.nodeId, connection);

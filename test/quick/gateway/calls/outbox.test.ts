@@ -69,7 +69,7 @@ t.test('one message of any size fits, and delays no ordinary one', async (t) => 
 
 t.test('a huge message stays exempt while its client reads it', async (t) => {
   const { open, cut } = start(0);
-  const sendData = (stream, { length }) => Math.min(length, stream.sendWindow);
+  const sendData = (stream, { length }, start) => Math.min(length - start, stream.sendWindow);
   const stream = new Http2Stream({ outbox: open(), sendData }, 1, [], 0, 0);
   stream.write(Buffer.alloc(40 * MIB));
   stream.adjustSendWindow(39 * MIB);

@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import { Writable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import t from 'tap';
 import { createRandom } from '../../../../src/base/random.ts';
@@ -11,7 +12,11 @@ import { ManualClock } from '../../../support/rpc/manual-clock.ts';
 
 t.test('bytes queued for a slow client stay intact when segments are reused', async (t) => {
   const [near, far] = await openPair(t);
-  const output = new Output(far, new SegmentPool());
+  const output = new Output(
+    far,
+    new SegmentPool(),
+    new Outbox(new Outboxes(new ManualClock()), () => {}),
+  );
   const random = createRandom(1);
   const sent: Buffer[] = [];
   while (far.writableLength < 1_000_000) {
@@ -41,4 +46,27 @@ t.test('a stream that is aborted on a stalled socket leaves no buffer behind', a
   stream.abandon();
   stream.afterSent(() => {});
   t.strictSame([waiting, owner.outbox.all.usedBytes], [[], 0]);
+});
+
+t.test('what waits in sockets counts as unread, and a shared buffer counts once', async (t) => {
+  const outboxes = new Outboxes(new ManualClock());
+  const shared = Buffer.alloc(1_000_000);
+  const [reader, leaver] = [0, 1].map(() => {
+    const pending: (() => void)[] = [];
+    const socket = new Writable({ writev: (_, onWritten) => pending.push(onWritten) });
+    const outbox = new Outbox(outboxes, () => {});
+    const output = new Output(socket, new SegmentPool(), outbox);
+    output.bytes(Buffer.alloc(100));
+    output.bytes(shared.subarray(0, 50_000), shared);
+    output.flush();
+    return { pending, outbox };
+  });
+  t.equal(outboxes.usedBytes, 1_000_200);
+  t.equal(reader.outbox.heldBytes, 50_100);
+  reader.pending.pop()!();
+  t.strictSame([outboxes.usedBytes, reader.outbox.heldBytes], [1_000_100, 0]);
+  leaver.outbox.close();
+  t.equal(outboxes.usedBytes, 0);
+  leaver.pending.pop()!();
+  t.equal(outboxes.usedBytes, 0, 'a write that ends after the close frees nothing again');
 });

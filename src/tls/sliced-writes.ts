@@ -1,0 +1,56 @@
+/**
+ * The writer in front of every TLS socket. Node.js encrypts a whole write into one buffer, and keeps
+ * that buffer until the socket closes. So the socket gets one slice at a time, and the rest waits
+ * unencrypted in the stream's own queue. `writableLength` counts it there, and a buffer that many
+ * connections send stays shared.
+ *
+ * While the kernel accepts the slices, they follow each other within one event-loop iteration.
+ */
+
+import { Socket } from 'node:net';
+import type { TLSSocket } from 'node:tls';
+import { TLS_WRITE_BYTES_MAX } from '../../include/tls.ts';
+
+type Chunk = { readonly chunk: Buffer | string; readonly encoding: BufferEncoding };
+type OnWritten = (error?: Error | null) => void;
+
+/** Makes a socket encrypt at most TLS_WRITE_BYTES_MAX at a time. */
+export function sliceWrites(socket: TLSSocket): void {
+  socket._write = write;
+  socket._writev = writev;
+}
+
+function write(
+  this: TLSSocket,
+  chunk: Chunk['chunk'],
+  encoding: BufferEncoding,
+  onWritten: OnWritten,
+): void {
+  if (Buffer.byteLength(chunk, encoding) > TLS_WRITE_BYTES_MAX) {
+    writev.call(this, [{ chunk, encoding }], onWritten);
+  } else {
+    Socket.prototype._write.call(this, chunk, encoding, onWritten);
+  }
+}
+
+function writev(this: TLSSocket, chunks: Chunk[], onWritten: OnWritten): void {
+  let slot = 0;
+  /** What is left of the chunk before `slot`. */
+  let rest: Buffer | undefined;
+  const writeSlice: OnWritten = (error) => {
+    if (error || (slot === chunks.length && rest === undefined)) return onWritten(error);
+    const slice: Chunk[] = [];
+    for (let roomBytes = TLS_WRITE_BYTES_MAX; roomBytes > 0 && (rest || slot < chunks.length);) {
+      const bytes = rest ?? bytesOf(chunks[slot++]!);
+      rest = bytes.length > roomBytes ? bytes.subarray(roomBytes) : undefined;
+      slice.push({ chunk: rest ? bytes.subarray(0, roomBytes) : bytes, encoding: 'binary' });
+      roomBytes -= bytes.length;
+    }
+    Socket.prototype._writev!.call(this, slice, writeSlice);
+  };
+  writeSlice();
+}
+
+function bytesOf({ chunk, encoding }: Chunk): Buffer {
+  return typeof chunk === 'string' ? Buffer.from(chunk, encoding) : chunk;
+}
