@@ -6,7 +6,7 @@
  *   make chaos MINUTES=30         30 minutes
  *   make chaos SEED=123           the fault schedule of that seed
  *   make chaos COMBINED=1         five nodes only, with overlapping directory faults
- *   make chaos ROUND_TRIP_MS=20   delayed links between the nodes, and writes through followers
+ *   make chaos ROUND_TRIP_MS=20   delayed links between the nodes
  *
  * The last line reports the number of rounds. A failed round keeps its history and node logs.
  */

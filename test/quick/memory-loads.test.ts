@@ -13,7 +13,7 @@ t.test('each row of the request table has a native load of its type', async (t) 
   const typesOf = (type: number): number[] =>
     (LOADS.get(type) ?? [])
       .filter(({ api }) => api === 'native')
-      .map((load) => wiresOf(load)[0]!.encode(0)[4]!);
+      .map((load) => wiresOf(type, load, 'root')[0]!.encode(0)[4]!);
   const missing = Object.entries(FrameType).filter(
     ([, type]) => REQUEST_TYPES.includes(type) && !typesOf(type).includes(type),
   );
@@ -47,6 +47,7 @@ t.test('each request of the v2 API has a load over HTTP', async (t) => {
 });
 
 t.test('each load can be encoded on each of its protocols', async (t) => {
-  for (const load of ALL_LOADS) for (const wire of wiresOf(load)) wire.encode(0);
+  for (const load of ALL_LOADS)
+    for (const wire of wiresOf(FrameType.Put, load, 'root')) wire.encode(0);
   t.pass();
 });

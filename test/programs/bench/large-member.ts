@@ -2,6 +2,7 @@
 
 import { rmSync } from 'node:fs';
 import type { Etcd3 } from 'etcd3';
+import { createMemoryGroup, type MemoryGroup } from '../../support/cluster/memory-group.ts';
 import { until } from '../../support/wait.ts';
 import { type Bench, sleep } from './bench.ts';
 import type { Cluster } from './cluster.ts';
@@ -9,7 +10,6 @@ import { DiskGroup } from './disk-group.ts';
 import { serverCommand } from './drop-in.ts';
 import { createEtcd, etcdctl, etcdFlags, INSTALLED, post, urlOf } from './etcd.ts';
 import { createClient } from './grpc-client.ts';
-import { createMemoryGroup, type MemoryGroup } from './memory-group.ts';
 import type { Options } from './options.ts';
 import { podKey } from './pods.ts';
 import { dataPath, type System } from './system.ts';

@@ -1,7 +1,7 @@
 /**
- * Soaks a size of docs/operate/sizing.md: three members, each in a cgroup with that memory limit,
- * with TLS, authentication and encrypted continuous backup. Fails if a member is killed, a request
- * fails or an acknowledged write is lost. Needs root and etcdctl.
+ * Soaks a size of docs/operate/sizing.md: the deployed cluster, with each member in a cgroup of
+ * that memory. Its load goes to the followers. Fails if a member is killed, a request fails or an
+ * acknowledged write is lost. Needs root and etcdctl.
  *
  *   make sizing SIZING='--size=small --minutes=20'
  *   make sizing SIZING='--size=large --keys=2000000 --minutes=30'
@@ -24,13 +24,13 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { generateIdentity, identityToRecipient } from 'age-encryption';
 import { Cleanup } from '../../support/chaos/cleanup.ts';
 import { Child } from '../../support/child.ts';
+import { Deployment, dataDirIn } from '../../support/cluster/deployed.ts';
+import { createMemoryGroup } from '../../support/cluster/memory-group.ts';
 import { freePorts } from '../../support/free-ports.ts';
 import { progress } from './bench.ts';
 import { writeDirectories } from './bulk-fill.ts';
-import { makeCertificates } from './certificates.ts';
 import { countOf, createClient, pagesOf } from './grpc-client.ts';
 import {
   beginWrite,
@@ -40,7 +40,6 @@ import {
   objectKey,
   objectValue,
 } from './ledger.ts';
-import { createMemoryGroup } from './memory-group.ts';
 import { readCount } from './options.ts';
 import { anonBytes } from './proc.ts';
 import { checkFreeSpace, evictFromCache } from './store-files.ts';
@@ -103,32 +102,28 @@ const cleanup = new Cleanup();
 cleanup.guard();
 const directory = fs.mkdtempSync(resolve(options.dir, 'kvorum-sizing-'));
 cleanup.add(() => fs.rmSync(directory, { recursive: true, force: true, maxRetries: 10 }));
-const { caFile, certFile, keyFile } = await makeCertificates(directory);
 const ports = await freePorts(6);
-const conf = [0, 1, 2].map((id) => `${id} 127.0.0.1 ${ports[id]} client=${ports[3 + id]}\n`);
-const identity = await generateIdentity();
-fs.writeFileSync(join(directory, 'nodes.conf'), conf.join(''));
-fs.mkdirSync(join(directory, 'backups'));
-fs.writeFileSync(join(directory, 'password'), 'secret');
-fs.writeFileSync(join(directory, 'identity'), identity, { mode: 0o600 });
+const deployment = await Deployment.create(
+  directory,
+  [0, 1, 2].map((id) => ({ address: '127.0.0.1', native: ports[id], client: ports[3 + id] })),
+);
 const flags = [
-  ...[`--cert-file=${certFile}`, `--key-file=${keyFile}`, `--trusted-ca-file=${caFile}`],
-  ...['--root-password-file=password', '--gateway-threads=1'],
+  '--gateway-threads=1',
   // The first compaction must fall within the load.
   `--auto-compaction-retention=${size.minutes / 2}m`,
-  ...['--backup-target=backups', '--backup-snapshot-interval=5m'],
-  `--backup-recipients=${await identityToRecipient(identity)}`,
+  '--backup-snapshot-interval=5m',
 ];
-const login = [`--cacert=${caFile}`, '--user=root:secret', '--dial-timeout=1m'];
+const login = [...deployment.clientFlags('root'), '--dial-timeout=1m'];
 
 /** Each member has a cgroup of its own, without swap. It has a client only while it serves. */
 const members = [0, 1, 2].map((id) => ({
   id,
   url: `https://localhost:${ports[3 + id]}`,
-  dataDir: join(directory, `node-${id}`),
+  home: join(directory, `node-${id}`),
   enter: createMemoryGroup(`kvorum-sizing-${process.pid}-${id}`, memoryMib).enter,
   child: undefined,
   client: undefined,
+  isLeader: false,
   peakMib: 0,
 }));
 /** Every server process so far. */
@@ -159,12 +154,9 @@ async function timed(what: string, action: () => Promise<unknown>): Promise<void
   progress(`${what} took ${((performance.now() - beganMs) / 1_000).toFixed(1)} s`);
 }
 
-function nodeFlags({ id, dataDir }): string[] {
-  return [`--id=${id}`, '--conf=nodes.conf', `--data-dir=${dataDir}`];
-}
-
 function spawnServer(member): void {
-  const child = spawn([...member.enter, binary, 'serve', ...nodeFlags(member), ...flags]);
+  const serve = deployment.serveArgs(member.id, member.home);
+  const child = spawn([...member.enter, binary, ...serve, ...flags]);
   void child.closed.then(({ code, signal }) => {
     if (member.child !== child) return;
     const log = child.allOutput.slice(-1_000);
@@ -176,10 +168,10 @@ function spawnServer(member): void {
 
 /** Waits until a member serves a linearizable read, and gives it a client. */
 async function connect(member): Promise<void> {
+  const { ca, cert, key } = deployment.pemsOf('app');
   const serves = async () => {
     const client = createClient(member.url, {
-      credentials: { rootCertificate: fs.readFileSync(caFile) },
-      auth: { username: 'root', password: 'secret' },
+      credentials: { rootCertificate: ca, certChain: cert, privateKey: key },
       defaultCallOptions: ({ isStream }) =>
         isStream ? {} : { deadline: Date.now() + REQUEST_MS_MAX },
     });
@@ -208,11 +200,21 @@ async function loseDisk(member): Promise<void> {
   member.client = undefined;
   await child.stop('SIGKILL');
   client.close();
-  await fs.promises.rm(member.dataDir, { recursive: true });
+  await fs.promises.rm(member.home, { recursive: true });
 }
 
+/** Records which member leads, and returns it. */
+async function findLeader() {
+  for (const member of members) {
+    const { header, leader } = await member.client.maintenance.status();
+    member.isLeader = header.member_id === leader;
+  }
+  return members.find(({ isLeader }) => isLeader);
+}
+
+/** Returns the client of a member that was a follower at the last `findLeader`. */
 function anyClient(number: number) {
-  const serving = members.filter(({ client }) => client !== undefined);
+  const serving = members.filter(({ client, isLeader }) => client !== undefined && !isLeader);
   return serving[number % serving.length].client;
 }
 
@@ -289,9 +291,9 @@ function excuseFirstSnapshot(): void {
 }
 
 async function fillOffline(): Promise<void> {
-  const dataDirs = members.map(({ dataDir }) => dataDir);
+  const dataDirs = members.map(({ home }) => dataDirIn(home));
   const pairs = { keyCount, keyAt: objectKey, valueAt: objectValue };
-  await writeDirectories(join(directory, 'nodes.conf'), dataDirs, pairs);
+  await writeDirectories(deployment.confFile, dataDirs, pairs);
   for (const dataDir of dataDirs) await evictFromCache(dataDir);
 }
 
@@ -308,8 +310,7 @@ async function fillOnline(): Promise<void> {
 
 /** Returns the member that has lost its disk, once it has rejoined. */
 async function replaceLeadersDisk() {
-  const statuses = await Promise.all(members.map(({ client }) => client.maintenance.status()));
-  const leader = members[statuses.findIndex(({ header, leader }) => header.member_id === leader)];
+  const leader = await findLeader();
   if (leader === undefined) throw new Error('the cluster has no leader');
   leaderKilledMs = performance.now();
   await loseDisk(leader);
@@ -319,16 +320,20 @@ async function replaceLeadersDisk() {
     await connect(leader);
   });
   await openWatches(leader);
+  await findLeader();
   return leader;
 }
 
 /** Restores all members from the backup, within their memory limits. */
 async function restoreCluster(): Promise<void> {
   await Promise.all(members.map(loseDisk));
-  const restore = [binary, 'backup', 'restore', 'backups', '--backup-identity-file=identity'];
+  const restore = [binary, 'backup', 'restore', deployment.backupTarget];
+  restore.push(`--backup-identity-file=${deployment.identityFile}`);
   const bump = ['--bump-revision=1000000000', '--mark-compacted'];
   await Promise.all(
-    members.map((member) => run([...member.enter, ...restore, ...bump, ...nodeFlags(member)])),
+    members.map(({ id, home, enter }) =>
+      run([...enter, ...restore, ...bump, ...deployment.memberFlags(id, home)]),
+    ),
   );
   members.forEach(spawnServer);
   await Promise.all(members.map(connect));
@@ -374,8 +379,9 @@ async function checkMembers(listed): Promise<void> {
 async function soak(): Promise<undefined> {
   if (isLarge) await timed('the fill', fillOffline);
   members.forEach(spawnServer);
-  await Promise.any(members.map(({ child }) => child.printed('authentication enabled')));
+  await deployment.enableAuth();
   await Promise.all(members.map(connect));
+  await findLeader();
   if (!isLarge) await timed('the fill', fillOnline);
   await Promise.all(members.map(openWatches));
   const endMs = performance.now() + loadMs;

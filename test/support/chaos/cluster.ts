@@ -1,13 +1,16 @@
-/** The nodes and the network of a chaos run: the targets of its faults. */
+/** The deployed cluster of a chaos run, and its network: the targets of its faults. */
 
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Client } from '../../../include/client.ts';
 import { type NodeStatus, Role } from '../../../include/node.ts';
 import { KvorumError } from '../../../include/rpc.ts';
 import type { Random } from '../../../src/base/random.ts';
 import { createClient } from '../../../src/client/create-client.ts';
+import { DEPLOYED_MEMORY_MIB, Deployment } from '../cluster/deployed.ts';
+import { removeOnceEmpty } from '../cluster/memory-group.ts';
 import { freePorts } from '../free-ports.ts';
+import { createMemoryCgroup } from '../kube-node/cgroups.ts';
 import type { Cleanup } from './cleanup.ts';
 import { FreezableDisk } from './freezable-disk.ts';
 import type { Machine } from './machine.ts';
@@ -43,7 +46,7 @@ const TRANSFER_MS = 1_500;
 /** Timeout of a status request. */
 const STATUS_MS = 500;
 
-/** A node advertises `native`. With delayed links, it listens on `bound` and has a client port. */
+/** A node advertises `native`. With delayed links, it listens on `bound`. */
 type Ports = { readonly native: number; readonly bound: number; readonly client: number };
 
 /** The ports of every node, where each has an address of its own. */
@@ -53,11 +56,10 @@ const PORTS: Ports = { native: 7001, bound: 7002, client: 2379 };
 export class Cluster {
   readonly network: Network;
   readonly nodes: readonly NodeProcess[];
-  /** With delayed links, these are the client ports: they have no delay, and forward writes. */
-  readonly clientEndpoints: readonly string[];
+  readonly deployment: Deployment;
   /** The proxy in front of each node, if the links are delayed. No fault strikes them. */
   readonly proxies: readonly NodeProcess[];
-  /** One client per node, which connects to that node only. */
+  /** One client of root per node, which connects to that node only. */
   readonly observers: readonly Client[];
   /** The node that lives on a small disk, if that is possible. */
   readonly smallDisk: { readonly node: number; readonly disk: SmallDisk } | undefined;
@@ -66,21 +68,20 @@ export class Cluster {
   readonly #options: ClusterOptions;
   #pathCount = 0;
 
-  private constructor(options: ClusterOptions, network: Network, ports: readonly Ports[]) {
+  private constructor(
+    options: ClusterOptions,
+    network: Network,
+    ports: readonly Ports[],
+    deployment: Deployment,
+  ) {
     const { nodeCount, binary, directory, machine, cleanup, random, onUnasked } = options;
     this.#options = options;
     this.network = network;
+    this.deployment = deployment;
     const isDelayed = options.roundTripMs > 0;
-    const endpointsOf = (port: keyof Ports): string[] =>
-      network.addresses.map((address, slot) => `${address}:${ports[slot]![port]}`);
-    const endpoints = endpointsOf('native');
-    this.clientEndpoints = isDelayed ? endpointsOf('client') : endpoints;
-    const lines = ports.map(({ native, client }, slot) => {
-      return `${slot} ${network.addresses[slot]} ${native}${isDelayed ? ` client=${client}` : ''}`;
-    });
+    const endpoints = deployment.endpoints('native');
     const logEntriesKept = [50, 1_000, 10_000][random.below(3)]!;
     const small = random.below(nodeCount);
-    mkdirSync(directory, { recursive: true });
     this.smallDisk = machine.hasMounts
       ? {
           node: small,
@@ -93,36 +94,34 @@ export class Cluster {
           disk: new FreezableDisk(join(directory, 'freezable-disk'), FREEZABLE_DISK_MIB, cleanup),
         }
       : undefined;
-    writeFileSync(join(directory, 'nodes.conf'), `${lines.join('\n')}\n`);
     this.nodes = endpoints.map((endpoint, id) => {
-      const dataDir = this.dataDirOf(id);
-      const serve = ['serve', '--id', `${id}`, '--conf', 'nodes.conf', '--data-dir', dataDir];
-      const flags = ['--log-entries-kept', `${logEntriesKept}`];
-      if (isDelayed) flags.push('--bind', endpointsOf('bound')[id]!);
-      const command = [...network.enter(id), binary, ...serve, ...flags];
+      const serve = deployment.serveArgs(id, this.homeOf(id));
+      const flags = [`--log-entries-kept=${logEntriesKept}`];
+      flags.push(`--memory-limit-bytes=${DEPLOYED_MEMORY_MIB * 2 ** 20}`);
+      if (isDelayed) flags.push(`--bind=${network.addresses[id]}:${ports[id]!.bound}`);
+      const command = [...this.#capMemory(id), ...network.enter(id), binary, ...serve, ...flags];
       const logPath = join(directory, `node-${id}.log`);
       return new NodeProcess({ id, endpoint, command, directory, logPath, cleanup, onUnasked });
     });
     this.proxies = isDelayed ? ports.map((each, id) => this.#createProxy(id, each)) : [];
-    this.observers = endpoints.map((endpoint) => createClient({ endpoints: [endpoint] }));
+    const tls = deployment.tlsOf('root');
+    this.observers = endpoints.map((endpoint) => createClient({ endpoints: [endpoint], tls }));
   }
 
   /** Creates a cluster without starting its nodes. */
   static async create(options: ClusterOptions): Promise<Cluster> {
-    const { nodeCount, machine, cleanup } = options;
-    if (machine.hasNamespaces) {
-      const network = new NamespaceNetwork(nodeCount, machine, cleanup);
-      return new Cluster(
-        options,
-        network,
-        network.addresses.map(() => PORTS),
-      );
-    }
-    const free = await freePorts(3 * nodeCount);
-    const ports = Array.from({ length: nodeCount }, () => {
-      return { native: free.pop()!, bound: free.pop()!, client: free.pop()! };
-    });
-    return new Cluster(options, createLoopback(nodeCount), ports);
+    const { nodeCount, directory, machine, cleanup } = options;
+    const { hasNamespaces } = machine;
+    const network = hasNamespaces
+      ? new NamespaceNetwork(nodeCount, machine, cleanup)
+      : createLoopback(nodeCount);
+    const free = hasNamespaces ? [] : await freePorts(3 * nodeCount);
+    const ports = network.addresses.map(() =>
+      hasNamespaces ? PORTS : { native: free.pop()!, bound: free.pop()!, client: free.pop()! },
+    );
+    const places = network.addresses.map((address, id) => ({ address, ...ports[id]! }));
+    mkdirSync(directory, { recursive: true });
+    return new Cluster(options, network, ports, await Deployment.create(directory, places));
   }
 
   /** Where the nodes listen. */
@@ -130,8 +129,8 @@ export class Cluster {
     return this.nodes.map(({ endpoint }) => endpoint);
   }
 
-  /** Returns the path of a node's data directory. */
-  dataDirOf(id: number): string {
+  /** Returns the directory that holds a node's data directory and its WAL directory. */
+  homeOf(id: number): string {
     const own = [this.smallDisk, this.freezableDisk].find((each) => each?.node === id);
     return own?.disk.path ?? join(this.#options.directory, `node-${id}`);
   }
@@ -146,7 +145,8 @@ export class Cluster {
   createTwin(id: number, dataDir: string): NodeProcess {
     const { directory, cleanup, onUnasked } = this.#options;
     const program = [process.execPath, join(import.meta.dirname, 'twin.ts')];
-    const command = [...this.network.enter(id), ...program, `${id}`, 'nodes.conf', dataDir];
+    const tls = JSON.stringify(this.deployment.tlsOf(`node-${id}`));
+    const command = [...this.network.enter(id), ...program, `${id}`, 'nodes.conf', dataDir, tls];
     const logPath = `${dataDir}.log`;
     return new NodeProcess({ id, endpoint: '', command, directory, logPath, cleanup, onUnasked });
   }
@@ -197,6 +197,17 @@ export class Cluster {
   /** Closes the observer clients. */
   async close(): Promise<void> {
     for (const observer of this.observers) await observer.close();
+  }
+
+  /** Returns the prefix that runs a node in its memory cgroup, if there can be one. */
+  #capMemory(id: number): readonly string[] {
+    const { machine, cleanup } = this.#options;
+    if (!machine.hasMemoryGroups) return [];
+    // The files of a small disk count as memory.
+    const memoryMib = DEPLOYED_MEMORY_MIB + (this.smallDisk?.node === id ? SMALL_DISK_MIB : 0);
+    const { groups, enter } = createMemoryCgroup(`kvorum-chaos-${process.pid}-${id}`, memoryMib);
+    cleanup.add(() => groups.forEach(removeOnceEmpty));
+    return enter;
   }
 
   /** A proxy runs on its node's host, so partitions still separate the hosts. */

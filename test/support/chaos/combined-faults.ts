@@ -12,6 +12,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '../../../src/base/random.ts';
 import { must } from '../../../src/sim/world/violation.ts';
+import { dataDirIn } from '../cluster/deployed.ts';
 import type { Cluster } from './cluster.ts';
 import { copyDirectory, type Scene } from './directory-faults.ts';
 import type { NodeProcess } from './node-process.ts';
@@ -27,7 +28,7 @@ export type Episode = Pick<Scene, 'cluster' | 'until'> & {
 /** One victim's part in an episode. */
 type Target = Episode & {
   readonly node: NodeProcess;
-  readonly dataDir: string;
+  readonly home: string;
   readonly random: Random;
 };
 
@@ -41,52 +42,52 @@ const STEP_MS_MAX = 3_000;
 const FAULTS: Readonly<Record<string, (target: Target) => Promise<void>>> = {
   'wiped directory': async (target) => {
     await stop(target);
-    rmSync(target.dataDir, { recursive: true });
+    rmSync(target.home, { recursive: true });
     await restart(target);
   },
   'rolled-back directory': async (target) => {
-    const { cluster, node, dataDir } = target;
+    const { cluster, node, home } = target;
     const copy = copyDirectory(cluster, node);
     await runAWhile(target);
     await stop(target);
     await untilIntactAgree(target);
-    rmSync(dataDir, { recursive: true });
+    rmSync(home, { recursive: true });
     cluster.smallDisk?.disk.clear();
-    run('mv', [copy, dataDir]);
+    run('mv', [copy, home]);
     await restart(target);
   },
   'returning directory': async (target) => {
     const hidden = await startWithoutDirectory(target);
     await stop(target);
     await untilIntactAgree(target);
-    rmSync(target.dataDir, { recursive: true });
-    renameSync(hidden, target.dataDir);
+    rmSync(target.home, { recursive: true });
+    renameSync(hidden, target.home);
     await restart(target);
   },
   'late mount': async (target) => {
     const hidden = await startWithoutDirectory(target);
-    const covered = `${target.dataDir}.covered`;
+    const covered = `${target.home}.covered`;
     await changeUnderMember(target, () => {
-      renameSync(target.dataDir, covered);
-      renameSync(hidden, target.dataDir);
+      renameSync(target.home, covered);
+      renameSync(hidden, target.home);
     });
     rmSync(covered, { recursive: true });
     await untilIntactAgree(target);
     await restart(target);
   },
   'unmounted directory': async (target) => {
-    const hidden = `${target.dataDir}.hidden`;
-    await changeUnderMember(target, () => renameSync(target.dataDir, hidden));
-    must(!existsSync(target.dataDir), 'a member does not recreate its directory', () => hidden);
-    renameSync(hidden, target.dataDir);
+    const hidden = `${target.home}.hidden`;
+    await changeUnderMember(target, () => renameSync(target.home, hidden));
+    must(!existsSync(target.home), 'a member does not recreate its directory', () => hidden);
+    renameSync(hidden, target.home);
     await restart(target);
   },
   'lost WAL': async (target) => {
-    const { dataDir } = target;
+    const dataDir = dataDirIn(target.home);
     await stop(target);
     // A directory that knows no incarnations yet rightly refuses to start without its WAL.
     const hasIncarnations = readFileSync(join(dataDir, 'identity'), 'utf8').startsWith('format 3');
-    if (hasIncarnations) rmSync(join(dataDir, 'wal'), { recursive: true });
+    if (hasIncarnations) rmSync(join(dataDir, 'wal'));
     const storesAside = (): string[] => globSync('set-aside-*/store', { cwd: dataDir });
     const before = storesAside().length;
     await restart(target);
@@ -106,7 +107,7 @@ export function chooseVictims(cluster: Cluster, random: Random): NodeProcess[] {
 
 /** Inflicts a series of faults on one victim. @throws Violation */
 export async function afflict(episode: Episode, node: NodeProcess, random: Random): Promise<void> {
-  const target = { ...episode, node, random, dataDir: episode.cluster.dataDirOf(node.id) };
+  const target = { ...episode, node, random, home: episode.cluster.homeOf(node.id) };
   const faults = Object.entries(FAULTS);
   for (let left = 1 + random.below(FAULTS_MAX); left > 0; left -= 1) {
     const [name, inflict] = faults[random.below(faults.length)]!;
@@ -139,9 +140,9 @@ async function restart({ node, until }: Target): Promise<void> {
 
 /** Runs the member on a new directory for a while. Returns where its own directory is. */
 async function startWithoutDirectory(target: Target): Promise<string> {
-  const hidden = `${target.dataDir}.hidden`;
+  const hidden = `${target.home}.hidden`;
   await stop(target);
-  renameSync(target.dataDir, hidden);
+  renameSync(target.home, hidden);
   await restart(target);
   await runAWhile(target);
   return hidden;

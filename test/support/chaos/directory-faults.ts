@@ -1,11 +1,12 @@
 /**
- * Single faults that hit a node's data directory. A round first heals all other faults, and injects
- * the next one only when the member votes again. combined-faults.ts overlaps them.
+ * Single faults that hit both directories of a node. A round first heals all other faults, and
+ * injects the next one only when the member votes again. combined-faults.ts overlaps them.
  */
 
 import { rmSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { NodeStatus } from '../../../include/node.ts';
+import { dataDirIn } from '../cluster/deployed.ts';
 import type { Cluster } from './cluster.ts';
 import type { NodeProcess } from './node-process.ts';
 import { run } from './system.ts';
@@ -37,7 +38,7 @@ export const ACCIDENTS: readonly Accident[] = [
     name: 'wiped directory',
     happen: async ({ cluster, victim }) => {
       await victim.kill();
-      rmSync(cluster.dataDirOf(victim.id), { recursive: true });
+      rmSync(cluster.homeOf(victim.id), { recursive: true });
       victim.start();
       return victim;
     },
@@ -55,8 +56,8 @@ export const ACCIDENTS: readonly Accident[] = [
         return isAhead || isReplaced ? undefined : `node ${follower.id} acknowledges nothing`;
       });
       await follower.kill();
-      rmSync(cluster.dataDirOf(follower.id), { recursive: true });
-      run('mv', [copy, cluster.dataDirOf(follower.id)]);
+      rmSync(cluster.homeOf(follower.id), { recursive: true });
+      run('mv', [copy, cluster.homeOf(follower.id)]);
       follower.start();
       return follower;
     },
@@ -64,8 +65,8 @@ export const ACCIDENTS: readonly Accident[] = [
   {
     name: 'duplicated directory',
     happen: async ({ cluster, victim, until }) => {
-      const copy = copyDirectory(cluster, victim);
-      const twin = cluster.createTwin(victim.id, copy);
+      const copy = copyDirectory(cluster, victim, '-aL');
+      const twin = cluster.createTwin(victim.id, dataDirIn(copy));
       try {
         twin.start();
         await until(async () => (twin.count('node started') > 0 ? undefined : 'no twin runs'));
@@ -96,12 +97,16 @@ export async function findNotVoting(cluster: Cluster, index: number): Promise<st
   return id < 0 ? undefined : `node ${id} does not vote`;
 }
 
-/** Copies a running node's directory as a snapshot of its disk would. Returns the copy's path. */
-export function copyDirectory(cluster: Cluster, node: NodeProcess): string {
+/**
+ * Copies a running node's directories as a snapshot of its disk would. Returns the copy's path.
+ *
+ * @param flags of cp; a copy that runs at another path must follow the link to the WAL
+ */
+export function copyDirectory(cluster: Cluster, node: NodeProcess, flags = '-a'): string {
   const copy = cluster.freshPath(`copy-${node.id}`);
   node.freeze();
   try {
-    run('cp', ['-a', cluster.dataDirOf(node.id), copy]);
+    run('cp', [flags, cluster.homeOf(node.id), copy]);
   } finally {
     node.thaw();
   }

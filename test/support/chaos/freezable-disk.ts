@@ -24,7 +24,7 @@ export class FreezableDisk {
       this.#isFrozen = false;
       unmount(path);
     });
-    this.path = join(path, 'data');
+    this.path = join(path, 'home');
     this.#mountPath = path;
   }
 

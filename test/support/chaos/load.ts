@@ -1,6 +1,7 @@
 /**
  * The clients of a run: closed-loop workers, watches and leases, each with its own client instance.
- * All operations are recorded in one history.
+ * None is root. Most use the client ports, where followers forward their writes. All operations are
+ * recorded in one history.
  */
 
 import type { Client, Watcher } from '../../../include/client.ts';
@@ -16,6 +17,7 @@ import {
 } from '../../../src/sim/workloads/request-generator.ts';
 import { executeAction } from '../../../src/sim/workloads/requests.ts';
 import type { WatchWorkload } from '../../../src/sim/workloads/watch-workload.ts';
+import type { Deployment } from '../cluster/deployed.ts';
 import type { Recorder } from './recorder.ts';
 
 const CLIENT_COUNT = 3;
@@ -40,7 +42,9 @@ const SILENCE_TOLD_MS = 2_000;
 
 /** What the clients of a run share. */
 export type LoadOptions = {
-  readonly endpoints: readonly string[];
+  readonly deployment: Deployment;
+  /** Whether a client may use the native ports, and follow their redirects. */
+  readonly usesNativePorts: boolean;
   readonly random: Random;
   readonly history: History;
   readonly truth: GroundTruth;
@@ -56,6 +60,7 @@ export type LoadOptions = {
 export class Load {
   readonly #options: LoadOptions;
   readonly #clients: Client[] = [];
+  readonly #root: Client;
   readonly #working: Promise<void>[] = [];
   #isStopping = false;
   #valueCount = 0;
@@ -65,15 +70,19 @@ export class Load {
 
   constructor(options: LoadOptions) {
     this.#options = options;
+    const { deployment } = options;
+    const endpoints = deployment.endpoints('client');
+    this.#root = createClient({ endpoints, tls: deployment.tlsOf('root') });
   }
 
   /** Starts all workloads. */
   start(): void {
-    const { endpoints, random, watches, leases, onFailed } = this.#options;
+    const { deployment, usesNativePorts, random, watches, leases, onFailed } = this.#options;
     this.#answeredMs = performance.now();
     for (let number = 0; number < CLIENT_COUNT; number += 1) {
       const requestTimeoutMs = [1_000, 5_000, 10_000][random.below(3)]!;
-      const client = createClient({ endpoints, requestTimeoutMs });
+      const endpoints = deployment.endpoints(usesNativePorts && number === 0 ? 'native' : 'client');
+      const client = createClient({ endpoints, requestTimeoutMs, tls: deployment.tlsOf('app') });
       this.#clients.push(client);
       const owner = this.#ownerOf(`c${number}`, client);
       for (let count = 0; count < WORKERS_PER_CLIENT; count += 1) {
@@ -97,7 +106,7 @@ export class Load {
   /** Closes all clients. */
   async close(): Promise<void> {
     this.#isStopping = true;
-    for (const client of this.#clients) await client.close();
+    for (const client of [this.#root, ...this.#clients]) await client.close();
   }
 
   /** Records the time since the last response. */
@@ -123,7 +132,7 @@ export class Load {
     const worker = new RequestGenerator({ random, history, ...keys, generateValue: drawValue });
     while (!this.#isStopping) {
       await pause(random.below(PAUSE_MS) + 1);
-      if (random.below(MEDDLING) === 0) await this.#meddle(client, random);
+      if (random.below(MEDDLING) === 0) await this.#meddle(random);
       const operation = history.begin(name, worker.next());
       try {
         history.end(operation, await executeAction(client, operation.action));
@@ -137,10 +146,11 @@ export class Load {
   }
 
   /** Transfers leadership, or compacts revisions that this process has already recorded. */
-  async #meddle(client: Client, random: Random): Promise<void> {
-    const { history, truth, endpoints } = this.#options;
+  async #meddle(random: Random): Promise<void> {
+    const { history, truth, deployment } = this.#options;
+    const client = this.#root;
     try {
-      if (random.below(2) === 0) await client.moveLeader(random.below(endpoints.length));
+      if (random.below(2) === 0) await client.moveLeader(random.below(deployment.places.length));
       else {
         const oldest = truth.last - random.below(REVISIONS_LEFT);
         const revision = Math.max(1, Math.min(oldest, pickRecentRevision(random, history)));

@@ -3,6 +3,7 @@
 import { mkdtempSync, rmdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { createMemoryCgroup } from '../kube-node/cgroups.ts';
 import { Cleanup } from './cleanup.ts';
 import { FreezableDisk } from './freezable-disk.ts';
 import { run, succeeds } from './system.ts';
@@ -25,6 +26,8 @@ export type Machine = {
   readonly impairment: Impairment;
   /** Small file systems, which fill up. */
   readonly hasMounts: boolean;
+  /** A cgroup for each node, which limits its memory. */
+  readonly hasMemoryGroups: boolean;
   /** One human-readable line per missing capability, with the reason. */
   readonly lacks: readonly string[];
 };
@@ -36,7 +39,10 @@ export function probeMachine(): Machine {
       hasNamespaces: false,
       impairment: Impairment.None,
       hasMounts: false,
-      lacks: ['not root: no partitions, no bad links, no full disks; nodes share 127.0.0.1'],
+      hasMemoryGroups: false,
+      lacks: [
+        'not root: no partitions, no bad links, no full disks, no cgroups; nodes share 127.0.0.1',
+      ],
     };
   }
   const lacks: string[] = [];
@@ -50,7 +56,19 @@ export function probeMachine(): Machine {
   }
   const hasMounts = canMount();
   if (!hasMounts) lacks.push('no tmpfs can be mounted: no full disks');
-  return { hasNamespaces, impairment, hasMounts, lacks };
+  const hasMemoryGroups = canCapMemory();
+  if (!hasMemoryGroups) lacks.push('no memory cgroups: nothing enforces the limit of memory');
+  return { hasNamespaces, impairment, hasMounts, hasMemoryGroups, lacks };
+}
+
+function canCapMemory(): boolean {
+  try {
+    const { groups } = createMemoryCgroup(`kvorum-chaos-${process.pid}-probe`, 1);
+    for (const path of groups) rmdirSync(path);
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 function canMakeNamespaces(): boolean {

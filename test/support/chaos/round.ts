@@ -149,7 +149,9 @@ export class Round {
 
   #createLoad(cluster: Cluster): Load {
     return new Load({
-      endpoints: cluster.clientEndpoints,
+      deployment: cluster.deployment,
+      // Only the native ports are behind the delayed links.
+      usesNativePorts: this.#options.roundTripMs === 0,
       random: this.#fork(),
       history: this.history,
       truth: this.truth,
@@ -166,6 +168,7 @@ export class Round {
     await this.#until(CALM_MS_MAX, async () => {
       return (await cluster.findLeader()) === undefined ? 'no node leads' : undefined;
     });
+    await cluster.deployment.enableAuth();
     cluster.observers.forEach((observer, node) => {
       const following = this.#recorder.follow(node, observer, cluster.endpoints[node]!);
       following.catch((cause: unknown) => this.#fail(cause));

@@ -10,7 +10,7 @@ const BALLAST = Buffer.alloc(1024 * 1024, 1);
 
 /** A file system of its own at a path. */
 export class SmallDisk {
-  /** The path for a node's data directory. */
+  /** The path for a node's directories. */
   readonly path: string;
   readonly #ballastPath: string;
 
@@ -19,7 +19,7 @@ export class SmallDisk {
     mkdirSync(path);
     run('mount', ['-t', 'tmpfs', '-o', `size=${sizeMib}m`, 'tmpfs', path]);
     cleanup.add(() => succeeds('umount', ['--lazy', path]));
-    this.path = join(path, 'data');
+    this.path = join(path, 'home');
     this.#ballastPath = join(path, 'ballast');
   }
 

@@ -1,7 +1,7 @@
 /** A cgroup with a memory limit that is removed however the program ends, except by SIGKILL. */
 
 import { existsSync, rmdirSync } from 'node:fs';
-import { createMemoryCgroup } from '../../support/kube-node/cgroups.ts';
+import { createMemoryCgroup } from '../kube-node/cgroups.ts';
 
 /** Time allowed for killed processes to leave the group. They may be waiting for the disk. */
 const LEAVE_MS_MAX = 60_000;
@@ -22,8 +22,8 @@ export function createMemoryGroup(name: string, memoryMib: number): MemoryGroup 
   return group;
 }
 
-/** Blocks, because nothing asynchronous runs on exit. */
-function removeOnceEmpty(path: string): void {
+/** Removes a group. It blocks, because nothing asynchronous runs on exit. */
+export function removeOnceEmpty(path: string): void {
   const deadlineMs = performance.now() + LEAVE_MS_MAX;
   while (existsSync(path)) {
     try {

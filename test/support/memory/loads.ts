@@ -42,6 +42,8 @@ import { ServerReflectionService } from '../../../src/etcd/schema/reflection-v1.
 import { ElectionService } from '../../../src/etcd/schema/v3election.ts';
 import { LockService } from '../../../src/etcd/schema/v3lock.ts';
 import { WatchService } from '../../../src/etcd/schema/watch.ts';
+import { REQUESTS } from '../../../src/rpc/codecs/request-table.ts';
+import type { User } from '../cluster/deployed.ts';
 import {
   compareOf,
   deleteOf,
@@ -69,6 +71,10 @@ type Common = {
   readonly isRejected?: true;
   /** It takes megabytes and much CPU time, so a burst has fewer. */
   readonly isCostly?: true;
+  /** Its sender, if that differs from the least user that may send its row's requests. */
+  readonly user?: User;
+  /** It is a watch. As many clients as fit send it, and then get the event of this write. */
+  readonly trigger?: Requests[typeof FrameType.Put];
   /** Creates the state that it needs, before each run. */
   readonly prepare?: (ask: Ask) => Promise<unknown>;
 };
@@ -110,6 +116,9 @@ const COSTLY = { isCostly: true } as const;
 const EMPTY = Buffer.alloc(0);
 const MEGABYTE = 'x'.repeat(1_000_000);
 const LEASE = 1n;
+
+/** A few thousand copies of its value are more than a member's memory. */
+const EVENT = { trigger: { type: FrameType.Put, body: putOf('event', 'x'.repeat(200_000)) } };
 
 /** The documented limit is the memory. This many leases would take all of it. */
 const LEASES_MAX = 2_500_000;
@@ -251,6 +260,13 @@ export const LOADS: ReadonlyMap<RequestType, readonly Load[]> = new Map([
         { create_request: { key: base64('quiet') } },
         { count: STREAM_WATCHES_MAX },
       ),
+      native(F.WatchCreate, 'a large event', { ...watchOf('event'), watchId: 1 }, EVENT),
+      etcd(
+        WatchService.Watch,
+        'a large event',
+        { create_request: { key: base64('event') } },
+        EVENT,
+      ),
       etcd(ElectionService.Observe, 'a large value', { name: LEADER.name }),
       etcd(HealthService.Watch, 'the member', {}),
       etcd(HealthService.Watch, 'a long name', { service: MEGABYTE }),
@@ -363,8 +379,8 @@ export const LOADS: ReadonlyMap<RequestType, readonly Load[]> = new Map([
         REJECTED,
       ),
       etcd(AuthService.RoleRevokePermission, 'no role', { role: 'a', key: 'YQ==' }, REJECTED),
-      etcd(AuthService.AuthEnable, 'no root', {}, REJECTED),
-      etcd(AuthService.AuthDisable, 'all', {}),
+      etcd(AuthService.AuthEnable, 'the cluster', {}),
+      etcd(AuthService.AuthDisable, 'no permission', {}, { ...REJECTED, user: 'app' }),
     ],
   ],
   [
@@ -517,7 +533,7 @@ export const LOADS: ReadonlyMap<RequestType, readonly Load[]> = new Map([
   [
     F.MoveLeader,
     [
-      native(F.MoveLeader, 'itself', { target: 0 }),
+      native(F.MoveLeader, 'no member', { target: 9 }, REJECTED),
       etcd(MaintenanceService.MoveLeader, 'no member', { targetID: 9 }, REJECTED),
     ],
   ],
@@ -565,6 +581,12 @@ export const LOADS: ReadonlyMap<RequestType, readonly Load[]> = new Map([
     ],
   ],
 ]);
+
+/** Returns the user that sends a load. It is root only where no other user is permitted. */
+export function userOfLoad(row: RequestType, { user }: Load): User {
+  const needsRoot = REQUESTS[row].permission === 'root' || row === F.Auth || row === F.AuthQuery;
+  return user ?? (needsRoot ? 'root' : 'app');
+}
 
 /** Names are long, and padded with spaces. */
 function userOf(name: string): Body<typeof FrameType.Auth> {

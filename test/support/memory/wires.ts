@@ -2,19 +2,29 @@
 
 import { once } from 'node:events';
 import { type ClientHttp2Stream, connect as connectHttp2 } from 'node:http2';
-import { connect, type Socket } from 'node:net';
-import { FRAME_HEADER_BYTES, FrameType, type OwnRequest } from '../../../include/rpc.ts';
+import type { TLSSocket } from 'node:tls';
+import {
+  FRAME_HEADER_BYTES,
+  FrameType,
+  type OwnRequest,
+  type RequestType,
+} from '../../../include/rpc.ts';
 import { encode } from '../../../src/etcd/protobuf/encode.ts';
 import { fromJson } from '../../../src/etcd/protobuf/json.ts';
 import { H2Frame, PREFACE } from '../../../src/gateway/http2/frames.ts';
-import { writeHello } from '../../../src/rpc/codecs/connection.ts';
+import { isWriteType } from '../../../src/rpc/codecs/command.ts';
+import { writeForward, writeHello } from '../../../src/rpc/codecs/connection.ts';
 import { writeRequest } from '../../../src/rpc/codecs/request.ts';
 import { FrameReader } from '../../../src/rpc/frames/reader.ts';
 import { bytesOf } from '../../../src/sim/faults/frames.ts';
+import { PASSWORD, type User } from '../cluster/deployed.ts';
 import { CLIENT_HELLO } from '../rpc/raw-client.ts';
+import type { CappedCluster, Target } from './capped-cluster.ts';
 import type { Load } from './loads.ts';
 
 const HOST = '127.0.0.1';
+const LEADER_PORT: Target = { role: 'leader', port: 'native' };
+const CLIENT_PORT: Target = { role: 'follower', port: 'client' };
 
 /** Counts the requests whose responses have begun. */
 export type Tally = { succeeded: number; rejected: number };
@@ -23,18 +33,17 @@ export type Tally = { succeeded: number; rejected: number };
 export type Link = {
   /** Sends a request, but its last byte only when the result is called, if `isSlow`. */
   readonly send: (body: Buffer, isSlow: boolean) => () => void;
-  readonly close: () => void;
+  readonly socket: TLSSocket;
 };
 
 /** One load on one protocol. */
 export type Wire = {
   readonly protocol: string;
-  readonly port: 'native' | 'client';
   /** Whether a connection carries many requests at once. */
   readonly isMultiplexed: boolean;
   /** Returns the bytes of the request with a given number. */
   readonly encode: (slot: number) => Buffer;
-  readonly open: (port: number, tally: Tally, isReading: boolean) => Promise<Link>;
+  readonly open: (cluster: CappedCluster, tally: Tally, isReading: boolean) => Promise<Link>;
 };
 
 /** What precedes the body of an HTTP request. */
@@ -42,18 +51,28 @@ type Head = {
   readonly verb: string;
   readonly path: string;
   readonly type: string;
+  /** The certificate names the user too, but only to gRPC. */
+  readonly user: User;
+  readonly login?: (cluster: CappedCluster) => string;
   /** Whether one call carries many requests. */
   readonly isStream?: boolean;
 };
 
-/** Returns the protocols that carry a load. */
-export function wiresOf(load: Load): Wire[] {
+/** Returns the protocols that carry a load. A native write also goes where a redirect leads. */
+export function wiresOf(row: RequestType, load: Load, user: User): Wire[] {
   if (load.api === 'native') {
     const encode = encoderOf(load.request, nativeFrame);
-    return [{ protocol: 'native', port: 'native', isMultiplexed: true, encode, open: openNative }];
+    const wireTo = (target: Target, protocol: string): Wire => {
+      return { protocol, isMultiplexed: true, encode, open: openNative.bind(null, target, user) };
+    };
+    const wires = [wireTo({ role: 'follower', port: 'native' }, 'native')];
+    if (isWriteType(row)) wires.push(wireTo(LEADER_PORT, 'native at the leader'));
+    if (load.trigger !== undefined) wires.push(wireTo(CLIENT_PORT, 'native on the client port'));
+    return wires;
   }
   if (load.api === 'http') {
-    const head = { ...load, type: 'application/x-www-form-urlencoded' };
+    const login = () => `Basic ${btoa(`${user}:${PASSWORD}`)}`;
+    const head = { ...load, type: 'application/x-www-form-urlencoded', user, login };
     const form = Buffer.from(load.form);
     return [http1('HTTP/1.1', head, () => form), http2('HTTP/2', head, () => form)];
   }
@@ -64,17 +83,24 @@ export function wiresOf(load: Load): Wire[] {
     return bytes;
   };
   const isStream = streamsRequests && load.count !== undefined;
-  const call = { verb: 'POST', path: `/${service}/${name}`, type: 'application/grpc', isStream };
+  const call = {
+    verb: 'POST',
+    path: `/${service}/${name}`,
+    type: 'application/grpc',
+    isStream,
+    user,
+  };
   const grpc = http2('gRPC', call, encoderOf(load.request, toMessage));
   const [path] = httpPaths;
   if (path === undefined) return [grpc];
   const toJson = encoderOf(load.request, (fields) => Buffer.from(JSON.stringify(fields)));
-  const post = { verb: 'POST', path, type: 'application/json', isStream };
+  const login: Head['login'] = ({ tokens }) => tokens[user];
+  const post = { verb: 'POST', path, type: 'application/json', isStream, user, login };
   return [grpc, (isStream ? http2 : http1)('JSON', post, toJson)];
 }
 
 /** For each protocol of each port, the first bytes of a client that then stays idle. */
-export const GREETINGS: readonly (readonly [name: string, Wire['port'], Buffer])[] = [
+export const GREETINGS: readonly (readonly [name: string, Target['port'], Buffer])[] = [
   ['native', 'native', bytesOf((writer) => writeHello(writer, CLIENT_HELLO))],
   ['native on the client port', 'client', bytesOf((writer) => writeHello(writer, CLIENT_HELLO))],
   ['HTTP/1.1', 'client', Buffer.from(`GET /version HTTP/1.1\r\nhost: ${HOST}\r\n\r\n`)],
@@ -85,9 +111,8 @@ export const GREETINGS: readonly (readonly [name: string, Wire['port'], Buffer])
   ],
 ];
 
-/** Opens a connection, and returns once the member has answered its greeting or closed it. */
-export async function greet(port: number, greeting: Buffer): Promise<Socket> {
-  const socket = connect({ port, host: HOST }).on('error', () => {});
+/** Returns once the member has answered a connection's greeting, or closed it. */
+export async function greet(socket: TLSSocket, greeting: Buffer): Promise<TLSSocket> {
   socket.write(greeting);
   await new Promise((resolve) => socket.once('data', resolve).once('close', resolve));
   return socket;
@@ -106,10 +131,10 @@ function nativeFrame(request: OwnRequest): Buffer {
   return bytesOf((writer) => writeRequest(writer, 0, request));
 }
 
-async function openSocket(port: number): Promise<Socket> {
-  const socket = connect({ port, host: HOST, noDelay: true });
-  await once(socket, 'connect');
-  return socket.on('error', () => {});
+async function openSocket(cluster: CappedCluster, target: Target, user: User): Promise<TLSSocket> {
+  const socket = cluster.dial(target, user);
+  await once(socket, 'secureConnect');
+  return socket;
 }
 
 /** Writes all of `bytes`, or all but the last. Returns the function that writes the rest. */
@@ -122,8 +147,14 @@ function writeParts(
   return (): void => write(bytes.subarray(-1), true);
 }
 
-async function openNative(port: number, tally: Tally, isReading: boolean): Promise<Link> {
-  const socket = await openSocket(port);
+async function openNative(
+  target: Target,
+  user: User,
+  cluster: CappedCluster,
+  tally: Tally,
+  isReading: boolean,
+): Promise<Link> {
+  const socket = await openSocket(cluster, target, user);
   const reader = new FrameReader(0xffff_ffff, (type) => {
     if (type === FrameType.Reply) tally.succeeded += 1;
     if (type === FrameType.Error) tally.rejected += 1;
@@ -131,6 +162,7 @@ async function openNative(port: number, tally: Tally, isReading: boolean): Promi
   if (isReading) socket.on('data', (chunk: Buffer) => reader.read(chunk));
   else socket.pause();
   socket.write(bytesOf((writer) => writeHello(writer, CLIENT_HELLO)));
+  socket.write(bytesOf((writer) => writeForward(writer, true)));
   let id = 0;
   return {
     send: (frame, isSlow) => {
@@ -143,13 +175,14 @@ async function openNative(port: number, tally: Tally, isReading: boolean): Promi
       const rest = isEmpty ? head : frame.subarray(head.length);
       return writeParts((bytes) => socket.write(bytes), rest, isSlow);
     },
-    close: () => socket.resetAndDestroy(),
+    socket,
   };
 }
 
-function http1(protocol: string, { verb, path, type }: Head, encode: Wire['encode']): Wire {
-  const open: Wire['open'] = async (port, tally, isReading) => {
-    const socket = await openSocket(port);
+function http1(protocol: string, head: Head, encode: Wire['encode']): Wire {
+  const { verb, path, type } = head;
+  const open: Wire['open'] = async (cluster, tally, isReading) => {
+    const socket = await openSocket(cluster, CLIENT_PORT, head.user);
     const count = (chunk: Buffer): void => {
       tally[chunk.toString('latin1', 9, 10) === '2' ? 'succeeded' : 'rejected'] += 1;
     };
@@ -158,25 +191,29 @@ function http1(protocol: string, { verb, path, type }: Head, encode: Wire['encod
     return {
       send: (body, isSlow) => {
         const fields = `host: ${HOST}\r\ncontent-type: ${type}\r\ncontent-length: ${body.length}`;
-        const head = Buffer.from(`${verb} ${path} HTTP/1.1\r\n${fields}\r\n\r\n`);
-        if (body.length > 0) socket.write(head);
-        return writeParts((bytes) => socket.write(bytes), body.length > 0 ? body : head, isSlow);
+        const login = `authorization: ${head.login!(cluster)}`;
+        const start = Buffer.from(`${verb} ${path} HTTP/1.1\r\n${fields}\r\n${login}\r\n\r\n`);
+        if (body.length > 0) socket.write(start);
+        return writeParts((bytes) => socket.write(bytes), body.length > 0 ? body : start, isSlow);
       },
-      close: () => socket.resetAndDestroy(),
+      socket,
     };
   };
-  return { protocol, port: 'client', isMultiplexed: false, encode, open };
+  return { protocol, isMultiplexed: false, encode, open };
 }
 
 function http2(protocol: string, head: Head, encode: Wire['encode']): Wire {
   const headers = { ':method': head.verb, ':path': head.path, 'content-type': head.type };
-  const open: Wire['open'] = async (port, tally, isReading) => {
-    const socket = await openSocket(port);
+  const open: Wire['open'] = async (cluster, tally, isReading) => {
+    const socket = await openSocket(cluster, CLIENT_PORT, head.user);
     const options = { createConnection: () => socket, maxSessionMemory: 4_096 };
-    const session = connectHttp2(`http://${HOST}:${port}`, options).on('error', () => {});
-    await once(session, 'remoteSettings');
+    const session = connectHttp2(`https://${HOST}`, options).on('error', () => {});
+    await new Promise((resolve) => session.once('remoteSettings', resolve).once('close', resolve));
+    const login = head.login && { authorization: head.login(cluster) };
     const begin = (): ClientHttp2Stream => {
-      const stream = session.request(headers, { endStream: false }).on('error', () => {});
+      const stream = session
+        .request({ ...headers, ...login }, { endStream: false })
+        .on('error', () => {});
       stream.on('response', (fields) => {
         const isOk = fields[':status'] === 200 && (fields['grpc-status'] ?? '0') === '0';
         tally[isOk ? 'succeeded' : 'rejected'] += 1;
@@ -202,8 +239,8 @@ function http2(protocol: string, head: Head, encode: Wire['encode']): Wire {
         };
         return writeParts(write, body, isSlow);
       },
-      close: () => session.destroy(),
+      socket,
     };
   };
-  return { protocol, port: 'client', isMultiplexed: true, encode, open };
+  return { protocol, isMultiplexed: true, encode, open };
 }
