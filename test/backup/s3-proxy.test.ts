@@ -9,7 +9,7 @@ import { type AddressInfo, connect, createServer as createTcpServer } from 'node
 import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { createServer } from 'node:tls';
-import { generateIdentity, identityToRecipient } from 'age-encryption';
+import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import t from 'tap';
 import { parseLocation } from '../../src/backup/target/location.ts';
 import { openTarget } from '../../src/backup/target/open-target.ts';
@@ -77,7 +77,7 @@ t.test('members and commands reach S3 through the proxy, and each other directly
   const conf = memberPorts.map((port, id) => `${id} ${HOST} ${port}\n`);
   fs.writeFileSync(join(home, 'nodes.conf'), conf.join(''));
   fs.writeFileSync(join(home, 'password'), ROOT_USER.password);
-  const identity = await generateIdentity();
+  const identity = await generateX25519Identity();
   fs.writeFileSync(join(home, 'identity'), identity, { mode: 0o600 });
   const target = `s3://backups/prod?endpoint=${secure}`;
   const endpoints = memberPorts.map((port) => `${HOST}:${port}`);

@@ -14,11 +14,13 @@ import {
   mkdirSync,
   readFileSync,
   statSync,
+  symlinkSync,
   writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { gzipSync } from 'node:zlib';
+import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import t, { type Test } from 'tap';
 import { createCluster } from '../support/cluster/processes.ts';
 import { ROOT_LOGIN, readContents } from '../support/released/contents.ts';
@@ -45,8 +47,8 @@ const unpacked = await unpackRelease(release);
 const { directory, program, library, terminal } = unpacked;
 const { connect }: typeof import('../../src/kvorum.ts') = await import(library);
 
-async function run(args: readonly string[], cwd: string): Promise<string> {
-  return (await promisify(execFile)(process.execPath, [program, ...args], { cwd })).stdout;
+async function run(args: readonly string[], cwd: string, main = program): Promise<string> {
+  return (await promisify(execFile)(process.execPath, [main, ...args], { cwd })).stdout;
 }
 
 function save(name: string, content: string | Buffer): void {
@@ -137,6 +139,31 @@ record('files', async (t) => {
   saveCompressed('files', cwd, '{nodes.conf,backup*,export,{node-0,restored,target}/**/*}');
   save('files/contents.json.gz', gzipSync(JSON.stringify({ saved, crashed })));
 });
+
+if (hasBackups) {
+  record('encrypted', async (t) => {
+    // The other records are made with today's packages, but this format is the package's work.
+    const manifest = JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8'));
+    const cluster = await createCluster(t, { size: 1 });
+    const { directory: cwd, endpoints } = cluster;
+    const age = `age-encryption@${manifest.dependencies['age-encryption']}`;
+    execFileSync('npm', ['install', '--no-save', '--ignore-scripts', `--prefix=${cwd}`, age]);
+    const installed = join('node_modules', 'age-encryption');
+    symlinkSync(join(cwd, installed), join(directory, installed));
+    const source = join(directory, 'src/main.ts');
+    const identity = await generateX25519Identity();
+    writeFileSync(join(cwd, 'identity'), identity);
+    const recipients = `--backup-recipients=${await identityToRecipient(identity)}`;
+    const atNode = (...args: string[]) => run([`--endpoints=${endpoints}`, ...args], cwd, source);
+    await cluster.start(0, ['--backup-target', join(cwd, 'backups'), recipients], {}, source);
+    await atNode('backup', 'wait');
+    await atNode('put', 'release', release);
+    await atNode('backup', 'wait');
+    if (release !== '0.3') await atNode('snapshot', 'save', 'snapshot', recipients);
+    await cluster.kill(0);
+    saveCompressed('encrypted', cwd, '{nodes.conf,identity,snapshot,backups/**/*}');
+  });
+}
 
 record('cluster', async (t) => saveCluster('cluster', await killCluster(t, release, unpacked)));
 

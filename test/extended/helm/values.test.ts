@@ -5,7 +5,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import { resolve } from 'node:path';
 import { pipeline } from 'node:stream';
-import { generateIdentity, identityToRecipient } from 'age-encryption';
+import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import type { Test } from 'tap';
 import { createS3Server, KEYS } from '../../support/backup/s3-servers.ts';
 import { expectMembers, install, readSecrets, THREE } from '../../support/helm/release.ts';
@@ -30,7 +30,7 @@ async function createObjects(t: Test): Promise<void> {
     .unref();
   const keys = Object.entries(KEYS).map(([name, value]) => `${name.toLowerCase()} = ${value}\n`);
   writeFileSync('credentials', `[default]\n${keys.join('')}`);
-  const identity = await generateIdentity();
+  const identity = await generateX25519Identity();
   writeFileSync('identity', identity);
   process.env.S3 = `http://${NODE_ADDRESS}:${s3.port}`;
   process.env.RECIPIENT = await identityToRecipient(identity);

@@ -152,4 +152,15 @@ for (const release of releasesSince('0.3')) {
     t.match(await runCommand(['backup', 'verify', join(copy.home, 'target')]), { exitCode: 0 });
     await checkDirectory(t, copy, await restore(t, copy, 'target', 'backup'), copy.saved);
   });
+
+  t.test(`the encrypted backups of ${release} are decrypted`, async (t) => {
+    const home = unpackRecord(t, release, 'encrypted');
+    const identity = `--backup-identity-file=${join(home, 'identity')}`;
+    // 0.3 encrypts only continuous backups.
+    for (const source of release === '0.3' ? ['backups'] : ['backups', 'snapshot']) {
+      const get = ['get', 'release', `--backup=${join(home, source)}`];
+      t.match(await runCommand(get), { out: /^$/, err: /--backup-identity-file/ }, source);
+      t.match(await runCommand([...get, identity]), { out: `release\n${release}\n` }, source);
+    }
+  });
 }

@@ -1,7 +1,7 @@
 /** Model clusters that share a backup target and a virtual clock, and restores from that target. */
 
 import { setImmediate as nextIteration } from 'node:timers/promises';
-import { generateIdentity, identityToRecipient } from 'age-encryption';
+import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { BACKUP_TIME_PRECISION_MS, type BackupConfig } from '../../../include/backup.ts';
 import type { Reader } from '../../../src/backup/format/stored-file.ts';
 import { planRestore } from '../../../src/backup/restore/plan.ts';
@@ -70,7 +70,7 @@ export class ModelSite implements Site {
 
   /** Creates a key, and returns the setting that encrypts to it. */
   async createKey(): Promise<Pick<BackupConfig, 'recipients'>> {
-    const identity = await generateIdentity();
+    const identity = await generateX25519Identity();
     this.identities.unshift(identity);
     return { recipients: [await identityToRecipient(identity)] };
   }

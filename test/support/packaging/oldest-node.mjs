@@ -13,7 +13,7 @@ import { request } from 'node:https';
 import { createRequire } from 'node:module';
 import { text } from 'node:stream/consumers';
 import { promisify } from 'node:util';
-import { generateIdentity, identityToRecipient } from 'age-encryption';
+import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { connect, createLock, createNode } from 'kvorum';
 import { FaultyS3 } from './faulty-s3.mjs';
 
@@ -118,7 +118,7 @@ for (const line of ['init', 'cert init', 'cert issue --server dev', 'cert issue 
 const tls = '--cert-file certs/dev.crt --key-file certs/dev.key --trusted-ca-file certs/ca.crt';
 const s3 = new FaultyS3();
 const target = await s3.listen();
-const identity = await generateIdentity();
+const identity = await generateX25519Identity();
 writeFileSync('age.key', identity);
 Object.assign(process.env, { AWS_ACCESS_KEY_ID: 'id', AWS_SECRET_ACCESS_KEY: 'secret' });
 const encryption = `--backup-recipients ${await identityToRecipient(identity)}`;

@@ -3,7 +3,7 @@
 import { execFileSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { generateIdentity, identityToRecipient } from 'age-encryption';
+import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import t from 'tap';
 import { createClient } from '../../../../src/client/create-client.ts';
 import { needsBrowser, openBrowser, openPage } from '../../../support/browser.ts';
@@ -13,7 +13,7 @@ import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 t.setTimeout(300_000);
 
 t.test('routine administration needs no command line', needsBrowser(), async (t) => {
-  const recipient = await identityToRecipient(await generateIdentity());
+  const recipient = await identityToRecipient(await generateX25519Identity());
   const target = join(temporaryDirectory(t), "ann's $backups");
   mkdirSync(target);
   const backups = ['--backup-target', target, '--backup-recipients', recipient];

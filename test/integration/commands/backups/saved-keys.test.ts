@@ -5,7 +5,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { generateIdentity, identityToRecipient } from 'age-encryption';
+import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import t from 'tap';
 import { Operator } from '../../../support/backup/fixture.ts';
 import { createCluster } from '../../../support/cluster/processes.ts';
@@ -21,11 +21,11 @@ const scratch = join(home, 'tmp');
 fs.mkdirSync(scratch);
 process.env.TMPDIR = scratch;
 
-const identity = await generateIdentity();
+const identity = await generateX25519Identity();
 const recipients = `--backup-recipients=${await identityToRecipient(identity)}`;
 const keyFlag = `--backup-identity-file ${home}/key`;
 fs.writeFileSync(`${home}/key`, identity);
-fs.writeFileSync(`${home}/other-key`, await generateIdentity());
+fs.writeFileSync(`${home}/other-key`, await generateX25519Identity());
 
 const target = join(home, 'backups');
 const flags = ['--backup-target', target, '--backup-interval=100ms', '--bcrypt-cost=4', recipients];

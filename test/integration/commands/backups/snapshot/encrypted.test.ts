@@ -2,7 +2,7 @@
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { Decrypter, generateIdentity, identityToRecipient } from 'age-encryption';
+import { Decrypter, generateX25519Identity, identityToRecipient } from 'age-encryption';
 import t from 'tap';
 import { withDecryptedFile } from '../../../../../src/commands/backups/snapshot/decrypted-file.ts';
 import type { CommandContext } from '../../../../../src/commands/line/context.ts';
@@ -18,7 +18,7 @@ const environment = { KVORUM_ENDPOINTS: endpoints.join(), KVORUM_COMMAND_TIMEOUT
 const operator = new Operator(home, environment);
 await operator.succeed(`put a ${'secret'.repeat(50_000)}`);
 
-const identities = await Promise.all([0, 1, 2].map(() => generateIdentity()));
+const identities = await Promise.all([0, 1, 2].map(() => generateX25519Identity()));
 const [key, secondKey, wrongKey] = identities.map((identity, slot) => {
   fs.writeFileSync(`${home}/key${slot}`, identity);
   return `--backup-identity-file ${home}/key${slot}`;
