@@ -130,10 +130,13 @@ export const CONNECTIONS_UNCHECKED = 1_000;
 
 /**
  * Bytes of memory that must be free for a further client connection, once a port has more than
- * CONNECTIONS_UNCHECKED. With TLS, TLS_WRITE_BYTES_MAX for each open one must be free too.
+ * CONNECTIONS_UNCHECKED. With TLS, TLS_GROWTH_BYTES for each open one must be free too.
  * Otherwise it is refused with TooManyConnections.
  */
 export const CONNECTIONS_SPARE_BYTES: number = 64 * MIB;
+
+/** Bytes by which an idle TLS connection can grow when it is sent its first large response. */
+export const TLS_GROWTH_BYTES: number = 32 * 1024;
 
 /** Bytes up to which a revision is delivered to a watch however little memory is free. */
 export const REVISION_UNCHECKED_BYTES: number = 4 * MIB;

@@ -10,6 +10,10 @@
 import { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { TLS_WRITE_BYTES_MAX } from '../../include/tls.ts';
+import { countPassedBytes } from '../base/garbage.ts';
+
+/** The garbage that a slice leaves. Its bytes were counted where they were made. */
+const SLICE_GARBAGE_BYTES = 1_024;
 
 type Chunk = { readonly chunk: Buffer | string; readonly encoding: BufferEncoding };
 type OnWritten = (error?: Error | null) => void;
@@ -46,6 +50,7 @@ function writev(this: TLSSocket, chunks: Chunk[], onWritten: OnWritten): void {
       slice.push({ chunk: rest ? bytes.subarray(0, roomBytes) : bytes, encoding: 'binary' });
       roomBytes -= bytes.length;
     }
+    countPassedBytes(SLICE_GARBAGE_BYTES);
     Socket.prototype._writev!.call(this, slice, writeSlice);
   };
   writeSlice();

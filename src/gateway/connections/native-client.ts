@@ -12,6 +12,7 @@ import {
   FRAME_HEADER_BYTES,
   HELLO_MAGIC,
 } from '../../../include/rpc.ts';
+import { countPassedBytes } from '../../base/garbage.ts';
 
 /** Offset of the connection role in a HELLO frame. */
 const ROLE_OFFSET = FRAME_HEADER_BYTES + 6;
@@ -36,10 +37,15 @@ export function relayClient(socket: Socket, head: Buffer, node: Duplex): void {
   node.on('error', () => undefined); // 'close' follows
   node.write(head);
   socket.pipe(node).pipe(socket);
+  for (const stream of [socket, node]) stream.on('data', countChunk);
   // The node still reads what is in the ring, such as the end of the client's session.
   socket.once('close', () => node.destroy());
   node.once('close', () => {
     socket.setTimeout(CLOSE_LINGER_MS, () => socket.destroy());
     socket.resume().end();
   });
+}
+
+function countChunk({ length }: Buffer): void {
+  countPassedBytes(length);
 }

@@ -10,6 +10,7 @@ import {
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { type AccessRules, DEFAULT_ACCESS } from '../../../include/gateway.ts';
+import { SMALL_MESSAGE_BYTES } from '../../../include/memory.ts';
 import { countPassedBytes } from '../../base/garbage.ts';
 import { Outbox, type Outboxes } from '../calls/outbox.ts';
 import { HEADER_LIST_BYTES_MAX } from '../http2/hpack.ts';
@@ -261,7 +262,9 @@ class Http1Exchange implements Exchange {
       socket.cork();
       process.nextTick(() => socket.uncork());
     }
-    this.#response.write(part);
+    // The socket would keep a long text beside its bytes, and count only one of them.
+    const isLong = typeof part === 'string' && part.length > SMALL_MESSAGE_BYTES;
+    this.#response.write(isLong ? Buffer.from(part) : part);
     this.#pipeline.changed();
   }
 

@@ -13,6 +13,7 @@ import {
 import { TXN_PARTS_MAX } from '../../../include/kvstore.ts';
 import type { ForwardedPrincipal } from '../../../include/rpc.ts';
 import type { Clock, Timer } from '../../base/clock.ts';
+import { countPassedBytes } from '../../base/garbage.ts';
 import { hasMoreParts } from '../../base/json-parts.ts';
 import { encodeBorrowed } from '../../etcd/protobuf/encode.ts';
 import { fromJson, JsonError, toJson, toJsonPieces } from '../../etcd/protobuf/json.ts';
@@ -145,7 +146,10 @@ export class JsonCall implements Call, ExchangeListener {
     if (this.#isEnded) return;
     this.#begin(200);
     this.#entry.meter.sentCount += 1;
-    this.#exchange.write(`{"result":${toJson(this.#entry.method.response, response)}}\n`);
+    const line = `{"result":${toJson(this.#entry.method.response, response)}}\n`;
+    this.#exchange.write(line);
+    // Every watcher of an event gets a text of its own.
+    countPassedBytes(line.length);
   }
 
   end(status: RpcStatus): void {

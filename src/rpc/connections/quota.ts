@@ -4,9 +4,12 @@
  * depends on its protocol and on TLS, so the memory that is really free decides.
  */
 
-import { CONNECTIONS_SPARE_BYTES, CONNECTIONS_UNCHECKED } from '../../../include/memory.ts';
+import {
+  CONNECTIONS_SPARE_BYTES,
+  CONNECTIONS_UNCHECKED,
+  TLS_GROWTH_BYTES,
+} from '../../../include/memory.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
-import { TLS_WRITE_BYTES_MAX } from '../../../include/tls.ts';
 import { detectMemoryBytes } from '../../base/memory.ts';
 import { anonymousBytes } from '../../base/memory-use.ts';
 
@@ -72,7 +75,7 @@ export class ConnectionQuota {
       return `this node is at its limit of ${limit}: reuse connections`;
     }
     const isChecked = !isVital && now.inAll > CONNECTIONS_UNCHECKED;
-    const growthBytes = isSecure ? now.inAll * TLS_WRITE_BYTES_MAX : 0;
+    const growthBytes = isSecure ? now.inAll * TLS_GROWTH_BYTES : 0;
     if (isChecked && this.#measureSpareBytes() < CONNECTIONS_SPARE_BYTES + growthBytes) {
       const remedy = 'reuse connections, or give the member more memory';
       return `this node has no memory for more than ${now.inAll - 1} connections: ${remedy}`;

@@ -73,15 +73,17 @@ async function connectsAll(
   const count = Math.min(documented, readFileLimit() - DESCRIPTORS_RESERVED);
   const sockets: TLSSocket[] = [];
   const open = async (): Promise<string> => {
-    while (sockets.length < count) {
+    for (let isFull = false; sockets.length < count && !isFull;) {
       const dial = () => cluster.dial({ role: 'follower', port }, 'app');
       const opening = Array.from({ length: 100 }, () => greet(dial(), greeting));
       sockets.push(...(await Promise.all(opening)));
+      // The client port resets a connection that it refuses, and the native port ends it.
+      isFull = sockets.slice(-200).every(({ writable }) => !writable);
     }
     await cluster.settle(5_000);
     return `${sockets.filter(({ destroyed }) => !destroyed).length} are open`;
   };
-  await outlives(t, cluster, `${count} of them`, open, () => sockets);
+  await outlives(t, cluster, `up to ${count} of them`, open, () => sockets);
 }
 
 /** Checks that the members serve after a load has been sent and its connections have closed. */

@@ -34,7 +34,7 @@ const BURST = { countMax: 2_000, bytesMax: 600_000_000 };
 const WINDOW = { countMax: 4_000, bytesMax: 8_000_000 };
 
 /** Connections that are served together before they stay idle, and the limits of that phase. */
-const IDLE = { waveCount: 25, bytesMin: 32 * 1024, bytesMax: 600_000_000, durationMs: 20_000 };
+const IDLE = { waveCount: 25, bytesMin: 32 * 1024, bytesMax: 600_000_000, durationMs: 10_000 };
 
 async function open(run: Run, count: number, isReading: boolean): Promise<void> {
   const { cluster, wire, tally, links } = run;

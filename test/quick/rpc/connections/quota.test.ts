@@ -1,9 +1,12 @@
 /** A port with many connections takes another only while memory is free. */
 
 import t from 'tap';
-import { CONNECTIONS_SPARE_BYTES, CONNECTIONS_UNCHECKED } from '../../../../include/memory.ts';
+import {
+  CONNECTIONS_SPARE_BYTES,
+  CONNECTIONS_UNCHECKED,
+  TLS_GROWTH_BYTES,
+} from '../../../../include/memory.ts';
 import { ErrorCode } from '../../../../include/rpc.ts';
-import { TLS_WRITE_BYTES_MAX } from '../../../../include/tls.ts';
 import { ConnectionQuota } from '../../../../src/rpc/connections/quota.ts';
 
 t.test('low memory refuses only the connections beyond the unchecked ones', async (t) => {
@@ -25,7 +28,7 @@ t.test('low memory refuses only the connections beyond the unchecked ones', asyn
 });
 
 t.test('a TLS connection also needs the memory by which all may grow', async (t) => {
-  let spareBytes = CONNECTIONS_SPARE_BYTES + 1_001 * TLS_WRITE_BYTES_MAX - 1;
+  let spareBytes = CONNECTIONS_SPARE_BYTES + 1_001 * TLS_GROWTH_BYTES - 1;
   const max = { inAll: Infinity, perAddress: Infinity };
   const quota = new ConnectionQuota(max, undefined, () => spareBytes);
   for (let count = 0; count < 1_000; count += 1) quota.acquire('a', false, true);
