@@ -69,6 +69,9 @@ export class Outbox implements Unread {
   readonly #socket: object;
   /** Ends each `hold` that is in force. */
   #releases: Set<() => void> | undefined;
+  /** The largest buffer of a `hold`, and the last one that refers to a buffer of that size. */
+  #largestBytes = 0;
+  #largestRelease: (() => void) | undefined;
   #isClosed = false;
 
   /** @param disconnect closes the connection */
@@ -80,7 +83,7 @@ export class Outbox implements Unread {
   }
 
   get retainedBytes(): number {
-    return this.queuedBytes;
+    return Math.max(this.queuedBytes, this.#largestBytes);
   }
 
   /** The client's address and port. */
@@ -124,11 +127,17 @@ export class Outbox implements Unread {
     const release = (): void => {
       if (!releases.delete(release)) return;
       for (const buffer of shared) all.release(buffer);
+      if (release === this.#largestRelease) this.#largestBytes = 0;
       this.#grow(-sizeBytes, -copiedBytes);
     };
     if (this.#isClosed) return release;
     releases.add(release);
-    for (const buffer of shared) all.retain(buffer);
+    for (const buffer of shared) {
+      all.retain(buffer);
+      if (buffer.length < this.#largestBytes) continue;
+      this.#largestBytes = buffer.length;
+      this.#largestRelease = release;
+    }
     this.#grow(sizeBytes, copiedBytes);
     return release;
   }

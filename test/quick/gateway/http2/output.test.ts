@@ -70,3 +70,19 @@ t.test('what waits in sockets counts as unread, and a shared buffer counts once'
   leaver.pending.pop()!();
   t.equal(outboxes.usedBytes, 0, 'a write that ends after the close frees nothing again');
 });
+
+t.test('the end of a huge response in a socket evicts no other client', async (t) => {
+  const clock = new ManualClock();
+  const outboxes = new Outboxes(clock, { unreadBytesMax: 1_000_000 });
+  const other = new Outbox(outboxes, () => t.fail('the other client was evicted'));
+  other.setQueuedBytes(100_000);
+  const own = new Outbox(outboxes, () => t.fail('its client was evicted'));
+  const huge = Buffer.alloc(5_000_000);
+  const releases = [0, 1].map(() => own.hold(50_000, 0, [huge]));
+  releases[0]!();
+  await new Promise((resolve) => clock.soon(resolve));
+  t.equal(outboxes.largestBytes, huge.length);
+  t.ok(other.hasRoom(100_000));
+  releases[1]!();
+  t.strictSame([outboxes.largestBytes, outboxes.usedBytes], [0, 100_000]);
+});
