@@ -93,7 +93,7 @@ export class Admission {
     const kept = current?.members.filter(({ id }) => !changed.some((each) => each.id === id));
     const members = [...(kept ?? []), ...changed].sort((a, b) => a.id - b.id);
     const { configuration: before } = raft;
-    if (!this.#change({ ...(current ?? this.#generateX25519Identity()), members })) return false;
+    if (!this.#change({ ...(current ?? this.#generateIdentity()), members })) return false;
     for (const record of changed) this.#follow(record, core.incarnationRecord(before, record.id));
     return true;
   }
@@ -109,7 +109,7 @@ export class Admission {
   }
 
   /** Generates the history number (`cluster`), which is stored with the first records. */
-  #generateX25519Identity(): Omit<Incarnations, 'members'> {
+  #generateIdentity(): Omit<Incarnations, 'members'> {
     const { random, incarnationGuard } = this.#options;
     return {
       cluster: generateIncarnation(random),

@@ -33,7 +33,8 @@ export async function withDecryptedFile<T>(
 
 async function* decrypted(path: string, keyFile: string): AsyncIterable<Uint8Array> {
   const { decrypt, readIdentities } = await import('../../../backup/format/encryption.ts');
-  const input = createReadStream(path);
+  // On macOS, the path of a descriptor shares its offset.
+  const input = createReadStream(path, { start: 0 });
   try {
     yield* decrypt(input, readIdentities(keyFile));
   } catch (cause) {
