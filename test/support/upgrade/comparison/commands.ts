@@ -127,6 +127,7 @@ const SCRIPTS: Readonly<Record<string, Script>> = {
   usage: { lines: ['usage', 'usage app/ --depth 1 --sort-by keys'], ...FIGURES },
   'check perf': { lines: ['check perf --load none'] },
   'check datascale': { lines: ['check datascale --load none'] },
+  debug: { lines: ['debug report.zip --duration 0s'], isSlow: true, ...FIGURES },
   'log-level': { lines: ['log-level info'] },
   diagnose: { lines: ['diagnose --endpoints {endpoint}', 'diagnose backup.db'], ...FIGURES },
   compaction: {

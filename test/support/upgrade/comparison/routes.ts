@@ -83,6 +83,7 @@ const HTTP_REQUESTS: Readonly<Record<string, (stage: Stage) => string[] | Promis
   'POST /v2/keys': () => ['/app?value=blue'],
   'DELETE /v2/keys': () => ['/app/mode'],
   'GET /ui/history': () => ['?seconds=60'],
+  'GET /ui/role': () => ['?name=reader'],
   'GET /ui/times': ({ revision }) => [`?revisions=${revision}`],
   'PUT /config/local/log': () => ['', '{"Level":"INFO"}'],
   'PUT /ui/callers': () => ['?action=disconnect&by=user&name=alice'],
