@@ -1,8 +1,8 @@
 /**
- * The writer in front of every TLS socket. Node.js encrypts a whole write into one buffer, and keeps
- * that buffer until the socket closes. So the socket gets one slice at a time, and the rest waits
- * unencrypted in the stream's own queue. `writableLength` counts it there, and a buffer that many
- * connections send stays shared.
+ * The writer in front of every TLS socket. Node.js encrypts a whole write into one buffer, and
+ * keeps that buffer until the socket closes. So the socket gets one slice at a time, and the rest
+ * waits unencrypted in the stream's own queue. `writableLength` counts it there, and a buffer that
+ * many connections send stays shared.
  *
  * While the kernel accepts the slices, they follow each other within one event-loop iteration.
  */

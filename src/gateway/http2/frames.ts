@@ -28,8 +28,8 @@ export const HEADER_BLOCK_BYTES_MAX = 64 * 1024;
 export const HEADER_BLOCK_FRAMES_MAX = 32;
 
 /**
- * Socket backlog above which the server stops sending DATA. Other streams cannot pass these bytes, so
- * it is small, although larger writes would save some CPU time in lists.
+ * Socket backlog above which the server stops sending DATA. Other streams cannot pass these bytes,
+ * so it is small, although larger writes would save some CPU time in lists.
  */
 export const SOCKET_QUEUED_BYTES_MAX = 128 * 1024;
 

@@ -1,4 +1,4 @@
-/** Both ends of a TLS connection encrypt one slice at a time, and send the same bytes as without. */
+/** Both ends of a TLS connection encrypt one slice at a time, and lose no byte. */
 
 import { randomBytes } from 'node:crypto';
 import { Socket } from 'node:net';
