@@ -3,7 +3,6 @@
 import { once } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
 import { request } from 'node:https';
-import { connect as connectTcp, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -50,7 +49,6 @@ export class CappedCluster {
   readonly #contexts: Readonly<Record<User, SecureContext>>;
   readonly #observer: Client;
   readonly #asker: MemberClient;
-  readonly #sockets: WeakMap<TLSSocket, Socket> = new WeakMap();
   #children: Child[] = [];
   #ids = { leader: 0, follower: 1 };
 
@@ -111,17 +109,8 @@ export class CappedCluster {
 
   /** Starts a TLS connection with a user's certificate. */
   dial({ role, port }: Target, user: User): TLSSocket {
-    const socket = connectTcp({ host: HOST, port: this.#portOf(role, port), noDelay: true });
-    const stream = connect({ socket, host: HOST, secureContext: this.#contexts[user] });
-    this.#sockets.set(stream, socket.on('error', ignore));
-    return stream.on('error', ignore);
-  }
-
-  /** Ends a connection with a reset, so that its port is free at once. */
-  reset(stream: TLSSocket): void {
-    const socket = this.#sockets.get(stream)!;
-    if (!socket.destroyed && !socket.connecting) socket.resetAndDestroy();
-    stream.destroy();
+    const to = { host: HOST, port: this.#portOf(role, port), secureContext: this.#contexts[user] };
+    return connect(to).setNoDelay().on('error', ignore);
   }
 
   /** Finds the leader, chooses a follower, and logs the users in there. */

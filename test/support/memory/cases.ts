@@ -49,7 +49,7 @@ async function survives(t: Test, cluster: CappedCluster, load: Load, wire: Wire)
   const first = await wire.open(cluster, tally, true);
   first.send(next(), false);
   await until(() => tally.succeeded + tally.rejected > 0);
-  cluster.reset(first.socket);
+  first.socket.destroy();
   t.equal(tally.rejected, load.isRejected ? 1 : 0, 'a single request has its expected outcome');
   for (const [shape, send] of Object.entries(shapesOf(load, wire))) {
     const run: Run = { cluster, load, wire, tally: { succeeded: 0, rejected: 0 }, links: [], next };
@@ -98,7 +98,7 @@ async function outlives(
   const beganMs = performance.now();
   const note = await send().catch((error) => t.error(error));
   if (typeof note === 'string') t.comment(note);
-  for (const socket of listSockets()) cluster.reset(socket);
+  for (const socket of listSockets()) socket.destroy();
   await cluster.settle(5_000);
   const fault = await cluster.fault();
   const tookMs = Math.round(performance.now() - beganMs);
