@@ -1,7 +1,8 @@
 /**
- * A member's standing is whether its data can be trusted enough to serve: it serves, is behind, or
- * has stopped for a conflict. This file has the evidence that members exchange to decide that, and
- * the conflicts. The rules are in docs/internals/recovery.md. Exported by include/node.ts.
+ * A member's standing is whether its data can be trusted. It is one input of the named state that
+ * decides what the member serves (docs/reference/member-states.md). This file has the evidence that
+ * members exchange to judge their standing, and the conflicts. The rules are in
+ * docs/internals/recovery.md. Exported by include/node.ts.
  *
  * A history is identified by Incarnations.cluster, together with the cluster id.
  */
