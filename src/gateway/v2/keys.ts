@@ -5,9 +5,10 @@
 
 import { V2Method, type V2Node } from '../../../include/kvstore.ts';
 import {
+  ErrorCode,
   type ForwardedPrincipal,
   FrameType,
-  type KvorumError,
+  KvorumError,
   type V2Reply,
 } from '../../../include/rpc.ts';
 import type { Budget } from '../calls/budget.ts';
@@ -21,6 +22,7 @@ import {
   respondWith,
 } from '../http/exchange.ts';
 import type { OnCacheHit } from '../http/response-cache.ts';
+import { WatchLimit } from '../v3/watch-memory.ts';
 import { authenticate } from './basic-auth.ts';
 import { readBody } from './body.ts';
 import {
@@ -47,12 +49,14 @@ export class Keys {
   readonly #node: NodeClient;
   readonly #budget: Budget;
   readonly #counts: StoreCounts;
+  readonly #waitLimit: WatchLimit;
   readonly #clusterId: string;
 
   /** @param budget the memory budget for partial request bodies */
   constructor(node: NodeClient, budget: Budget, counts: StoreCounts) {
     this.#node = node;
     this.#counts = counts;
+    this.#waitLimit = new WatchLimit(node.memory, () => counts.waitsCount);
     this.#budget = budget;
     this.#clusterId = node.clusterId.toString(16);
   }
@@ -150,6 +154,8 @@ export class Keys {
       const caller = { principal, origin, pendingRequests, outbox };
       this.#node.read({ type: FrameType.V2Read, body: request.read }, onReply, fail, caller);
     } else {
+      this.#waitLimit.update();
+      if (this.#waitLimit.isReached) return fail(new KvorumError(ErrorCode.TooManyWatches));
       const { wait, isStream } = request;
       const [node, counts, clusterId] = [this.#node, this.#counts, this.#clusterId];
       startWait({ node, exchange, pendingRequests, principal, clusterId, isStream, counts }, wait);

@@ -104,7 +104,7 @@ export class LargeRevision {
   }
 }
 
-/** The limit on the watches of one gateway thread. */
+/** The limit on the watches, or on the v2 waits, of one gateway thread. */
 export class WatchLimit {
   /** Whether a further watch must be rejected, as of the last `update`. */
   isReached = false;

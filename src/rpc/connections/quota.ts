@@ -10,6 +10,7 @@ import {
   TLS_GROWTH_BYTES,
 } from '../../../include/memory.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
+import { checkMemory } from '../../base/garbage.ts';
 import { detectMemoryBytes } from '../../base/memory.ts';
 import { anonymousBytes } from '../../base/memory-use.ts';
 
@@ -74,9 +75,11 @@ export class ConnectionQuota {
       const limit = `${perAddress} connections from ${address}`;
       return `this node is at its limit of ${limit}: reuse connections`;
     }
-    const isChecked = !isVital && now.inAll > CONNECTIONS_UNCHECKED;
+    if (isVital || now.inAll <= CONNECTIONS_UNCHECKED) return undefined;
     const growthBytes = isSecure ? now.inAll * TLS_GROWTH_BYTES : 0;
-    if (isChecked && this.#measureSpareBytes() < CONNECTIONS_SPARE_BYTES + growthBytes) {
+    // Garbage counts as used.
+    checkMemory(growthBytes);
+    if (this.#measureSpareBytes() < CONNECTIONS_SPARE_BYTES + growthBytes) {
       const remedy = 'reuse connections, or give the member more memory';
       return `this node has no memory for more than ${now.inAll - 1} connections: ${remedy}`;
     }
