@@ -14,7 +14,7 @@ import type { Surface } from '../../support/released/surface.ts';
 const LAST_FLAG = '--no-such-flag';
 
 /** The metrics of warnings that can no longer occur. The changelog names them. */
-const REMOVED = ['kvorum_stale_etcd_database'];
+const REMOVED: readonly string[] = [];
 
 const recorded: Surface = JSON.parse(readFileSync(recordPath(PREVIOUS, 'surface.json'), 'utf8'));
 

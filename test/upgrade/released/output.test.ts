@@ -9,10 +9,7 @@ import { type PipedOutput, pipedOutput } from '../../support/released/piped-outp
 import { PREVIOUS, recordPath } from '../../support/released/releases.ts';
 
 /** Warnings of a situation that can no longer occur. The changelog names them. */
-const REMOVED_EVENTS = [
-  "etcd's database is no longer updated",
-  "a snapshot in etcd's format drops quotas and rate limits",
-];
+const REMOVED_EVENTS: readonly string[] = [];
 
 function recorded<T>(file: string): T {
   return JSON.parse(readFileSync(recordPath(PREVIOUS, file), 'utf8'));
