@@ -1,4 +1,4 @@
-/** A member to which the previous release's ignored `--wal-dir` was given keeps all its data. */
+/** Either release completes the move of a WAL to `--wal-dir`, and keeps all data. */
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -40,7 +40,8 @@ t.test(
       await cluster.kill(0);
       await client.close();
     };
-    await start(older);
+    const withOneDisk = args.filter((arg) => !arg.startsWith('--wal-dir'));
+    await cluster.startWith(0, withOneDisk, {}, older);
     await replace(undefined, 'old');
     const path = at('data/member/kvorum');
     fs.rmSync(join(path, 'lock'));
@@ -65,10 +66,10 @@ t.test(
       const state = `${isMoving} ${kept.join().replace(/log-\w+/, 'log')}`;
       if (isReached && seen.has(state)) continue;
       seen.add(state);
-      if (isMoving) await t.rejects(start(older), /has format 4/, state);
-      else await start(older).then(() => replace('old', 'rolled back'));
+      await start(older);
+      await replace('old', 'rolled back');
       await start();
-      await replace(isMoving ? 'old' : 'rolled back', 'upgraded');
+      await replace('rolled back', 'upgraded');
       t.match(fs.realpathSync(join(path, 'wal')), '/fast/kvorum-wal/log-', state);
     }
     t.ok(seen.size >= 8);
