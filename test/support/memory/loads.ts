@@ -186,6 +186,8 @@ function unacknowledged(name: string, command: Requests[typeof FrameType.Txn]): 
   return {
     api: 'native',
     name,
+    // A session belongs to the user who has opened it.
+    user: 'root',
     count: 16 * SESSION_RESPONSES_MAX,
     prepare: async (ask) => {
       await endSessions(ask);

@@ -66,7 +66,9 @@ export function wiresOf(row: RequestType, load: Load, user: User): Wire[] {
       return { protocol, isMultiplexed: true, encode, open: openNative.bind(null, target, user) };
     };
     const wires = [wireTo({ role: 'follower', port: 'native' }, 'native')];
-    if (isWriteType(row)) wires.push(wireTo(LEADER_PORT, 'native at the leader'));
+    // What a numbered or counted load leaves behind would make its repetition fail.
+    const isRepeatable = typeof load.request !== 'function' && load.count === undefined;
+    if (isWriteType(row) && isRepeatable) wires.push(wireTo(LEADER_PORT, 'native at the leader'));
     if (load.trigger !== undefined) wires.push(wireTo(CLIENT_PORT, 'native on the client port'));
     return wires;
   }
