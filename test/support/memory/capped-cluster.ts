@@ -48,7 +48,7 @@ export class CappedCluster {
   readonly #commands: readonly (readonly string[])[];
   readonly #contexts: Readonly<Record<User, SecureContext>>;
   readonly #observer: Client;
-  readonly #asker: MemberClient;
+  readonly #rootClient: MemberClient;
   #children: Child[] = [];
   #ids = { leader: 0, follower: 1 };
 
@@ -59,7 +59,7 @@ export class CappedCluster {
     this.#contexts = { root: contextOf('root'), app: contextOf('app') };
     const endpoints = deployment.endpoints('native');
     this.#observer = createClient({ endpoints, tls: deployment.tlsOf('root') });
-    this.#asker = new MemberClient({
+    this.#rootClient = new MemberClient({
       endpoint: endpoints[0]!,
       openOwn: () => this.dial({ role: 'follower', port: 'client' }, 'root'),
       clock: createSystemClock(),
@@ -84,7 +84,7 @@ export class CappedCluster {
     });
     const cluster = new CappedCluster(deployment, commands);
     t.teardown(async () => {
-      cluster.#asker.close();
+      cluster.#rootClient.close();
       await cluster.#observer.close();
       await cluster.#kill();
       for (const group of cgroups.flatMap(({ groups }) => groups)) await removeCgroup(group);
@@ -98,7 +98,7 @@ export class CappedCluster {
   /** Sends a native request as root, and retries it while the cluster is busy. */
   readonly ask: Ask = (request) =>
     new Promise((resolve, reject) => {
-      const { channel } = this.#asker;
+      const { channel } = this.#rootClient;
       channel.start(request, undefined, TIMEOUT_MS, ({ body }) => resolve(body), reject);
     });
 

@@ -71,10 +71,10 @@ t.test('watches, locks and writes of permitted users outlast it', needs('etcdctl
       return { kind, client, lock, watch, watchers };
     }),
   );
-  const stranger = etcdctl(ports[0]!, 'no-user', ...watchA);
+  const unknownUser = etcdctl(ports[0]!, 'no-user', ...watchA);
   const strangersWatch = library('no-user').watch('a');
   await strangersWatch.created;
-  const all = [stranger, ...kinds.flatMap(({ watchers }) => watchers)];
+  const all = [unknownUser, ...kinds.flatMap(({ watchers }) => watchers)];
   await until(() => all.every(({ output }) => output.includes('before')), { pause: nextPoll });
 
   await addUser(root, 'root');
@@ -100,5 +100,5 @@ t.test('watches, locks and writes of permitted users outlast it', needs('etcdctl
   }
   await t.rejects(strangersWatch[Symbol.asyncIterator]().next(), { code: ErrorCode.UserEmpty });
   // etcdctl has opened a new stream, at which point a client with a password logs in.
-  t.match(await stranger.outcome(), { output: /before\n$/, errorOutput: 'permission denied' });
+  t.match(await unknownUser.outcome(), { output: /before\n$/, errorOutput: 'permission denied' });
 });

@@ -128,7 +128,7 @@ async function play(port: number, isSecure: boolean, parts: Buffer[], random: Ra
   const listen = () => new Promise((resolve) => setTimeout(resolve, random.below(LISTEN_MS)));
   if (random.below(4) > 0) await listen();
   const how = pick(random, ['end', 'destroy', 'reset']);
-  // Node.js does not support a reset beneath TLS. A close with unread data sends one too.
+  // TLS owns the raw socket, so it is only closed. With unread data, that sends a reset too.
   if (how === 'reset' && !isSecure && !socket.destroyed) socket.resetAndDestroy();
   if (how === 'end') {
     stream.end();
