@@ -120,6 +120,15 @@ t.test('a lost snapshot is reported and replaced, even if an older one suffices'
   t.match(events.join(), /backup target failed.*files were removed/);
 });
 
+t.test('a truncated snapshot is reported and replaced', async (t) => {
+  const newest = namesIn('snapshots').at(-1)!;
+  events.length = 0;
+  s3.objects.set(newest, s3.objects.get(newest)!.subarray(0, 10));
+  await wait();
+  t.match(events.join(), /backup target failed.*or truncated/);
+  t.strictSame(await restored(), await stateOf(client));
+});
+
 t.test('a target that hangs blocks no write, holds no log, and leaves a known gap', async (t) => {
   const ranges = async () => JSON.parse(await operator.succeed('backup list -w json'))[0].ranges;
   const before = await ranges();

@@ -76,10 +76,9 @@ export class DirectoryTarget implements Target {
     }
   }
 
-  async has(name: string): Promise<boolean> {
+  async has(name: string, sizeBytesMin = 0): Promise<boolean> {
     try {
-      fs.accessSync(join(this.url, name));
-      return true;
+      return fs.statSync(join(this.url, name)).size >= sizeBytesMin;
     } catch (cause) {
       if (!isAbsent(cause)) throw this.#failure('read', name, cause);
       this.#checkExists();

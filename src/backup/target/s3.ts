@@ -84,10 +84,11 @@ export class S3Target implements Target {
     }
   }
 
-  has(name: string): Promise<boolean> {
+  async has(name: string, sizeBytesMin = 0): Promise<boolean> {
     const what = `cannot read ${this.url}/${name}`;
     const head = new HeadObjectCommand(this.#objectOf(name));
-    return isFound(this.#session.call(what, (client) => client.send(head)));
+    const call = this.#session.call(what, (client) => client.send(head));
+    return (await isFound(call)) && ((await call).ContentLength ?? sizeBytesMin) >= sizeBytesMin;
   }
 
   async list(folder: string, after = ''): Promise<Listed[]> {

@@ -22,8 +22,8 @@ export type Target = {
   /** Stores a file durably. It appears completely or not at all. */
   readonly put: (name: string, body: Body) => Promise<void>;
   readonly get: (name: string) => AsyncIterable<Buffer>;
-  /** Returns whether a file exists. */
-  readonly has: (name: string) => Promise<boolean>;
+  /** Returns whether a file exists, and has at least `sizeBytesMin`. */
+  readonly has: (name: string, sizeBytesMin?: number) => Promise<boolean>;
   /**
    * Lists the direct children of a folder. A folder that does not exist is empty.
    *

@@ -17,7 +17,7 @@ import { requestEach } from '../../base/request-each.ts';
 import { type Chain, chainFrom, listFiles } from '../catalog.ts';
 import { type Head, writeHead } from '../format/head.ts';
 import { listLinks, nameLink, withLinks } from '../format/links.ts';
-import { type BackupFile, byIndex, indexOf } from '../format/names.ts';
+import { type BackupFile, byIndex, type FileKind, indexOf } from '../format/names.ts';
 import { checkFile } from '../format/stored-file.ts';
 import type { Body, Target } from '../target/target.ts';
 
@@ -109,13 +109,13 @@ export class TimelineWriter {
     return this.#isPublished ? this.chain : undefined;
   }
 
-  /** Lists the files again, and so notices those that were removed by others. */
+  /** Lists the files again, and so notices those that others have removed or truncated. */
   refresh(): Promise<void> {
     return this.#serialize(async () => {
-      const listed = await listFiles(this.#target, this.id, 'snapshots');
+      const listed = await this.#listWhole('snapshots');
       const snapshots = listed.filter(({ name }) => name !== this.#unverifiedName);
       const fromIndex = snapshots.at(-1)?.index;
-      const changes = await listFiles(this.#target, this.id, 'changes', fromIndex);
+      const changes = await this.#listWhole('changes', fromIndex);
       const links = await listLinks(this.#target, this.id, fromIndex);
       this.#changes = withLinks(changes, links);
       this.#snapshots = withLinks(snapshots, links);
@@ -136,14 +136,16 @@ export class TimelineWriter {
   }
 
   /**
-   * Returns whether the chain's snapshot and its first and last changes still exist. This is much
-   * cheaper than a listing, and notices an emptied target, an expiry rule and a lost last upload.
+   * Returns whether the chain's snapshot and its first and last changes still have their sizes.
+   * This is much cheaper than a listing, and notices an emptied target, an expiry rule and a lost
+   * last upload.
    */
   hasChainEnds(): Promise<boolean> {
     return this.#serialize(async () => {
       const { chain } = this;
       for (const file of new Set([chain?.snapshot, chain?.changes[0], chain?.end])) {
-        if (file !== undefined && !(await this.#target.has(file.name))) return false;
+        if (file !== undefined && !(await this.#target.has(file.name, file.sizeBytes)))
+          return false;
       }
       return true;
     });
@@ -155,15 +157,9 @@ export class TimelineWriter {
       await this.refresh();
       const tip = this.#changes.at(-1);
       if (tip === undefined) return this.#snapshots.at(-1);
-      try {
-        await checkFile({ target: this.#target }, tip);
-        return tip;
-      } catch (cause) {
-        if (!(cause instanceof BackupError && cause.fileFault === 'corrupt')) throw cause;
-        await this.#target.remove(tip.name);
-        // The next listing must not count this removal as a loss.
-        this.chain = undefined;
-      }
+      if (!(await this.#removeIfCorrupt(tip))) return tip;
+      // The next listing must not count this removal as a loss.
+      this.chain = undefined;
     }
   }
 
@@ -237,6 +233,30 @@ export class TimelineWriter {
     if (expired.length === 0) return;
     await this.refresh();
     await this.saveHead();
+  }
+
+  /** Lists the files of a kind. A file that has shrunk and is corrupt is removed, and so lost. */
+  async #listWhole(kind: FileKind, fromIndex?: number): Promise<BackupFile[]> {
+    const known = kind === 'snapshots' ? this.#snapshots : this.#changes;
+    const sizes = new Map(known.map(({ name, sizeBytes }) => [name, sizeBytes]));
+    const whole: BackupFile[] = [];
+    for (const file of await listFiles(this.#target, this.id, kind, fromIndex)) {
+      const hasShrunk = file.sizeBytes < (sizes.get(file.name) ?? 0);
+      if (!(hasShrunk && (await this.#removeIfCorrupt(file)))) whole.push(file);
+    }
+    return whole;
+  }
+
+  /** Downloads a file, and removes it if it fails its checksum. Returns true if it did. */
+  async #removeIfCorrupt(file: BackupFile): Promise<boolean> {
+    try {
+      await checkFile({ target: this.#target }, file);
+      return false;
+    } catch (cause) {
+      if (!(cause instanceof BackupError && cause.fileFault === 'corrupt')) throw cause;
+      await this.#target.remove(file.name);
+      return true;
+    }
   }
 
   /** Returns `Head.prunedIndex`, which rises when the oldest snapshot is gone. */

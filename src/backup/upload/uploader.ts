@@ -208,8 +208,8 @@ class Uploader {
       this.#needsSnapshot = true;
       this.#currentMs = this.#estimate(writer.chain?.end.timeMs ?? 0);
       this.#report();
-      const what = `files were removed from ${target.url}/${writer.id}`;
-      throw new BackupError(`${what}; a new snapshot follows, but find out what removed them`);
+      const what = `files were removed from ${target.url}/${writer.id}, or truncated`;
+      throw new BackupError(`${what}; a new snapshot follows, but find out the cause`);
     }
   }
 

@@ -50,7 +50,12 @@ export class MemoryFiles {
         if (bytes === undefined) throw missingFile(TARGET_URL, name);
         yield bytes;
       },
-      has: (name) => request('has', name, () => bucket?.has(prefix + name) ?? files.has(name)),
+      has: (name, min = 0) =>
+        request(
+          'has',
+          name,
+          () => bucket?.has(prefix + name, min) ?? (files.get(name)?.length ?? -1) >= min,
+        ),
       list: (folder, after = '') =>
         request('list', folder, () =>
           gate && this.hides(folder)
