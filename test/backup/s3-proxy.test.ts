@@ -148,8 +148,7 @@ t.test('NO_PROXY, loopback and the other scheme bypass the proxy', async (t) => 
     [secure, { HTTPS_PROXY, NO_PROXY: `example.test, ${HOST}` }],
     [secure, { HTTPS_PROXY, no_proxy: `${HOST}:${securePort}` }],
     [secure, { HTTPS_PROXY, NO_PROXY: '*' }],
-    // Node matches the suffix as text, so an address can stand in for a subdomain.
-    [secure, { HTTPS_PROXY, NO_PROXY: '0.0.2' }],
+    [secure, { HTTPS_PROXY, NO_PROXY: '127.0.0.0/8' }],
     [secure, { HTTP_PROXY: HTTPS_PROXY }],
     [plain, { HTTPS_PROXY }],
     [s3.origin, { HTTP_PROXY: HTTPS_PROXY }],

@@ -14,6 +14,7 @@ import { createSystemClock } from '../../base/clock.ts';
 import { codeOf } from '../../base/errors.ts';
 import { withoutUrlCredentials } from '../../base/url-credentials.ts';
 import { S3CredentialsError } from './s3-credentials.ts';
+import { ProxyError } from './s3-proxy.ts';
 import { RoleCredentials } from './s3-role-credentials.ts';
 import type { S3Settings } from './s3-settings.ts';
 import { type Patience, readAll, reasonOf } from './target.ts';
@@ -29,28 +30,45 @@ type Handle = NodeHttpHandler['handle'];
 /** What the transport adds to a response. The SDK turns 200 into 503 if the body is an error. */
 type SentStatus = { readonly sentStatus?: number };
 
-/** A pool of connections. It follows no redirect. */
-class S3Transport extends NodeHttpHandler {
+/** The pools of connections, one for each proxy and one without. They follow no redirect. */
+class S3Transport {
   /** The server of the last request, as the SDK has resolved it. */
   origin = 'the endpoint';
-  readonly hasProxy: boolean;
+  /** Whether the last request went to a proxy. */
+  hasProxy = false;
+  readonly #settings: S3Settings;
+  readonly #stallMsMax: number;
+  readonly #pools: Map<string | undefined, NodeHttpHandler> = new Map();
 
-  constructor({ ca, proxyEnv }: S3Settings, stallMsMax: number) {
-    // Only the agent's own timeout closes a tunnel that the proxy leaves unanswered.
-    const agent = proxyEnv && { proxyEnv, timeout: stallMsMax };
-    super({
-      connectionTimeout: stallMsMax,
-      socketTimeout: stallMsMax,
-      httpAgent: { ...agent },
-      httpsAgent: { ...agent, ca },
-    });
-    this.hasProxy = proxyEnv !== undefined;
+  constructor(settings: S3Settings, stallMsMax: number) {
+    this.#settings = settings;
+    this.#stallMsMax = stallMsMax;
   }
 
-  override async handle(...[request, options]: Parameters<Handle>): ReturnType<Handle> {
+  destroy(): void {
+    for (const pool of this.#pools.values()) pool.destroy();
+  }
+
+  #createPool(proxy: string | undefined): NodeHttpHandler {
+    const timeout = this.#stallMsMax;
+    // Only the agent's own timeout closes a tunnel that the proxy leaves unanswered.
+    const agent = proxy ? { proxyEnv: { http_proxy: proxy, https_proxy: proxy }, timeout } : {};
+    return new NodeHttpHandler({
+      connectionTimeout: timeout,
+      socketTimeout: timeout,
+      httpAgent: agent,
+      httpsAgent: { ...agent, ca: this.#settings.ca },
+    });
+  }
+
+  async handle(...[request, options]: Parameters<Handle>): ReturnType<Handle> {
     const { protocol, hostname, port } = request;
     this.origin = `${protocol}//${hostname}${port ? `:${port}` : ''}`;
-    const { response } = await super.handle(request, options);
+    const proxy = this.#settings.proxyFor(new URL(this.origin));
+    this.hasProxy = proxy !== undefined;
+    const pool = this.#pools.get(proxy) ?? this.#createPool(proxy);
+    this.#pools.set(proxy, pool);
+    const { response } = await pool.handle(request, options).catch(throwTunnelError);
     const isAccepted = response.statusCode < 300;
     const root = rootElementOf(request);
     if (isAccepted && request.method === 'GET' && root === undefined) return { response };
@@ -63,6 +81,14 @@ class S3Transport extends NodeHttpHandler {
     response.body = Readable.from(Buffer.from(text));
     return { response: Object.assign(response, { sentStatus: response.statusCode }) };
   }
+}
+
+/** The SDK does not know Node's error for a failed CONNECT, and would never repeat the request. */
+function throwTunnelError(error: Error & { readonly statusCode?: number }): never {
+  // Without a status, the proxy has closed the connection or has not answered.
+  const { statusCode = 503 } = error;
+  const isTemporary = codeOf(error) === 'ERR_PROXY_TUNNEL' && TEMPORARY.test(`${statusCode}`);
+  throw isTemporary ? Object.assign(error, { $retryable: {} }) : error;
 }
 
 function rootElementOf({ method, query }: Parameters<Handle>[0]): string | undefined {
@@ -183,7 +209,8 @@ export class S3Session {
 
   /** Returns the error for a failed call or download. */
   errorOf(what: string, cause: unknown): S3Error {
-    if (cause instanceof S3CredentialsError) return new S3Error(`${what}: ${cause.message}`, true);
+    const hasRemedy = cause instanceof S3CredentialsError || cause instanceof ProxyError;
+    if (hasRemedy) return new S3Error(`${what}: ${cause.message}`, true);
     const error = cause as ClientError;
     const { Code: code, $response: { sentStatus: status = 0 } = {} } = error;
     if (status < 300 && code === undefined) return this.#connectionError(what, cause);

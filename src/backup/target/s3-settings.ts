@@ -1,11 +1,10 @@
 /** Resolves the settings of an S3 target. It does not load the S3 library. */
 
-import type { ProxyEnv } from 'node:http';
 import { BackupError, type S3Location } from '../../../include/backup.ts';
 import { normalizePem } from '../../base/pem.ts';
 import { readUserBytes } from '../../base/user-file.ts';
 import { expectsKeys, readCredentials, type S3Credentials } from './s3-credentials.ts';
-import { readProxy } from './s3-proxy.ts';
+import { proxyFor } from './s3-proxy.ts';
 import { readEndpoint, readRole, type S3Role } from './s3-role.ts';
 import { type Environment, reasonOf } from './target.ts';
 
@@ -16,12 +15,12 @@ export type S3Settings = {
   readonly region: string;
   /** The CAs that verify the server's certificate. Undefined for Node's own. */
   readonly ca: Buffer | undefined;
-  /** Undefined if S3 and STS are dialled directly. */
-  readonly proxyEnv: ProxyEnv | undefined;
+  /** Returns the proxy for a server of S3 or STS, if it has one. @throws BackupError */
+  readonly proxyFor: (server: URL) => string | undefined;
   readonly credentials: S3Role | { readonly kind: 'keys'; readonly read: () => S3Credentials };
 };
 
-/** @throws BackupError if the region, endpoint, CA bundle, proxy or credentials are unusable */
+/** @throws BackupError if the region, endpoint, CA bundle or credentials are unusable */
 export function readS3Settings(
   location: S3Location,
   credentialsFile: string | undefined,
@@ -44,7 +43,7 @@ export function readS3Settings(
     endpoint,
     region,
     ca: usesTls && AWS_CA_BUNDLE ? readCa(AWS_CA_BUNDLE) : undefined,
-    proxyEnv: readProxy(endpoints, environment),
+    proxyFor: (server) => proxyFor(server, environment),
     credentials: role ?? { kind: 'keys', read },
   };
 }

@@ -83,7 +83,7 @@ t.test('a variable gets a warning only if it would have changed the route', asyn
   }
 });
 
-t.test('servers and commands warn once, and reject a proxy without printing its URL', async (t) => {
+t.test('servers and commands warn once, and a bad proxy fails only requests', async (t) => {
   const member = `--data-dir=${home}/data --id=0 --conf=${home}/nodes.conf`;
   const lines = [
     `serve --check-config ${member} --backup-target=s3://bucket`,
@@ -99,11 +99,11 @@ t.test('servers and commands warn once, and reject a proxy without printing its 
   for (const line of lines) {
     const { err } = await run(line, { HTTPS_PROXY: '' });
     t.equal(err.match(/^Warning: AWS_USE_FIPS_ENDPOINT is ignored/gm)?.length, 1, err);
-    for (const url of ['', 'socks5://', 'http://%', 'http://a#'].map(
+    for (const url of ['socks5://', 'http://%', 'http://a#'].map(
       (start) => `${start}u:secret@127.0.0.1:1`,
     )) {
       const { exitCode, out, err } = await run(line, { HTTPS_PROXY: url });
-      t.not(exitCode, 0, url);
+      t.equal(exitCode === 0, line.startsWith('serve'), url);
       t.match(out + err, /HTTPS_PROXY is no proxy for S3/);
       t.notMatch(out + err, /secret/);
     }
