@@ -3,7 +3,12 @@
  * what the timeline must contain, which reveals the loss of a snapshot or of the newest changes.
  */
 
-import { BackupError, type TimeMark, type TimeSpan } from '../../../include/backup.ts';
+import {
+  BACKUP_CHECK_MS_MAX,
+  BackupError,
+  type TimeMark,
+  type TimeSpan,
+} from '../../../include/backup.ts';
 import { parseJsonObject } from '../../base/objects.ts';
 import { bodyOf, readAll, type Target } from '../target/target.ts';
 import { newerFormat } from './changes.ts';
@@ -20,6 +25,8 @@ const HEAD_BYTES_MAX = 4 * 1024 * 1024;
 type Extension = {
   /** Grows with each save, which shows without a clock that the timeline's cluster has run. */
   readonly saveCount: number;
+  /** Milliseconds between the saves of an idle leader. Releases before 0.12 do not write it. */
+  readonly saveMs: number;
   /** The state of the other timelines when this one's cluster last took over (lineage.ts). */
   readonly seen: Readonly<Record<string, string>>;
   /** The periods in which the times of writes are known, oldest first. */
@@ -34,6 +41,7 @@ type Extension = {
 
 const EMPTY_EXTENSION: Extension = {
   saveCount: 0,
+  saveMs: BACKUP_CHECK_MS_MAX,
   seen: {},
   spans: [],
   agesMs: {},

@@ -8,7 +8,14 @@ import { readHeads, type TimelineHead } from '../catalog.ts';
 import { EMPTY_HEAD, type Head } from '../format/head.ts';
 import { listLinks } from '../format/links.ts';
 import type { BackupFile } from '../format/names.ts';
-import { findParent, lastWritten, nextTimelineId, noteOthers, timelinesOf } from '../lineage.ts';
+import {
+  findParent,
+  isUsable,
+  lastWritten,
+  nextTimelineId,
+  noteOthers,
+  timelinesOf,
+} from '../lineage.ts';
 import type { Target } from '../target/target.ts';
 import { Claims, type Comparison, compareWithLog } from './claims.ts';
 import { TimelineWriter } from './timeline-writer.ts';
@@ -40,6 +47,8 @@ export type OpenedTimeline = {
   readonly cluster: SourceCluster;
   /** The timeline's last changes, if the node's log continues from there. */
   readonly predecessor: BackupFile | undefined;
+  /** Whether the cluster has no backup in the target yet, and so may be a newcomer to it. */
+  readonly isNewcomer: boolean;
 };
 
 /**
@@ -57,7 +66,8 @@ export async function openTimeline(options: OpenOptions): Promise<OpenedTimeline
   const own = timelinesOf(incarnation, heads);
   const others = heads.filter((each) => !own.includes(each));
   const ancestor = findParent(others, cluster, restoredFrom);
-  const current = lastWritten(own);
+  // A clone that waits for the target has an empty timeline, which must not unsettle its original.
+  const current = lastWritten(own.some(isUsable) ? own.filter(isUsable) : own);
   for (const timeline of own.toReversed()) {
     // The member that began the timeline may not have known the cluster's ancestors.
     const parent = timeline.head.parent || (ancestor in timeline.head.seen ? ancestor : '');
@@ -69,11 +79,36 @@ export async function openTimeline(options: OpenOptions): Promise<OpenedTimeline
   const id = nextTimelineId(incarnation, heads, options.random);
   const parent = own.at(-1)?.id ?? ancestor;
   const createdMs = clock.wallMs();
-  const head: Head = { ...EMPTY_HEAD, ...identity, parent, createdMs, seen: noteOthers(heads) };
+  // Such a clone has run at the same time as its original, even if that has stopped since.
+  const seen = noteOthers(
+    heads,
+    own.slice(-1).find((last) => !isUsable(last)),
+  );
+  const head: Head = { ...EMPTY_HEAD, ...identity, parent, createdMs, seen };
   const writer = new TimelineWriter(target, id, head, clock);
   await writer.saveHead();
   if (own.length > 0) log.warn('backup timeline diverged', { timeline: parent, reason: DIVERGED });
-  return { writer, claims: new Claims(options, id, 0, []), cluster, predecessor: undefined };
+  const claims = new Claims(options, id, 0, []);
+  const isNewcomer = !(await hasWrittenAny(options, current, cluster));
+  return { writer, claims, cluster, predecessor: undefined, isNewcomer };
+}
+
+/** Returns whether this very leader was writing one of the timelines until a copy took it. */
+async function hasWrittenAny(
+  { target, source }: OpenOptions,
+  timelines: readonly TimelineHead[],
+  { term }: SourceCluster,
+): Promise<boolean> {
+  for (const { id } of timelines) {
+    const links = (await listLinks(target, id)).filter((file) => file.link.term === term);
+    // A copy may have reached the same term, but then with other entries.
+    for (const file of links
+      .filter(({ firstIndex }) => firstIndex > 0)
+      .slice(-COMPARED_FILES_MAX)) {
+      if ((await compareWithLog(source, file)) !== 'different') return true;
+    }
+  }
+  return false;
 }
 
 async function describe(source: BackupSource): Promise<SourceCluster> {
@@ -103,7 +138,8 @@ async function resume(
     if (found === 'different') return undefined;
     if (found === 'unknown' && file.name === tip?.name) predecessor = undefined;
   }
-  return { writer, claims: new Claims(options, id, tip?.index ?? 0, links), cluster, predecessor };
+  const claims = new Claims(options, id, tip?.index ?? 0, links);
+  return { writer, claims, cluster, predecessor, isNewcomer: head.index === 0 };
 }
 
 async function compareLastEntry(source: BackupSource, file?: BackupFile): Promise<Comparison> {

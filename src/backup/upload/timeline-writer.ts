@@ -27,7 +27,7 @@ const MEMBERS_NOTED_MAX = 256;
 type Retention = Pick<BackupConfig, 'keepMs' | 'keepCount'>;
 
 /** What a leader has learned since it saved the head. The spans are those of its own term. */
-export type HeadUpdate = Partial<Pick<Head, 'currentMs' | 'spans' | 'members'>>;
+export type HeadUpdate = Partial<Pick<Head, 'currentMs' | 'spans' | 'members' | 'saveMs'>>;
 
 /** Returns how many of the oldest snapshots retention removes. The newest always stays. */
 export function countExpired(
@@ -84,6 +84,11 @@ export class TimelineWriter {
   /** The time up to which the head says that the backup is complete. */
   get currentMs(): number {
     return this.#head.currentMs;
+  }
+
+  /** The milliseconds between saves that the head states. */
+  get saveMs(): number {
+    return this.#head.saveMs;
   }
 
   /** The snapshots, oldest first. */

@@ -31,6 +31,7 @@ import { bodyOf } from '../target/target.ts';
 import { ChangeQueue } from './change-queue.ts';
 import { OtherWriter } from './claims.ts';
 import { type OpenedTimeline, type OpenOptions, openTimeline } from './open-timeline.ts';
+import { checkNotForked, checkTargetVacant, watchMsOf } from './other-clusters.ts';
 import { Retries, type RetryOptions } from './retries.ts';
 import { spoolSnapshot } from './spool-snapshot.ts';
 
@@ -66,6 +67,12 @@ export async function runUploader(options: UploaderOptions): Promise<void> {
     return timeline;
   });
   if (opened === undefined) return;
+  if (opened.isNewcomer) {
+    const check = () => checkTargetVacant(target, (pauseMs) => retries.pause(pauseMs));
+    await retries.run('changes', check);
+    // A stop ends the watch early, so it has shown nothing.
+    if (options.stop.aborted) return;
+  }
   const isResumed = opened.predecessor !== undefined;
   log.info('backup started', { target: target.url, timeline: opened.writer.id, isResumed });
   try {
@@ -83,6 +90,8 @@ class Uploader {
   readonly #retries: Retries;
   readonly #queue: ChangeQueue;
   readonly #keyId: number;
+  /** Milliseconds between checks of the stored files, each of which saves the head. */
+  readonly #saveMs: number;
   #isCollecting = true;
   /** The index of a snapshot that waits for the changes before it. */
   #awaitedIndex = 0;
@@ -102,6 +111,7 @@ class Uploader {
     this.#opened = opened;
     this.#retries = retries;
     this.#keyId = keyIdOf(options.config.recipients);
+    this.#saveMs = Math.min(options.config.intervalMs, BACKUP_CHECK_MS_MAX);
     this.#currentMs = this.#estimate(opened.writer.currentMs);
     this.#refreshedMs = options.clock.nowMs();
     this.#queue = new ChangeQueue({ ...options, ...opened, timeline: opened.writer.id });
@@ -163,7 +173,7 @@ class Uploader {
 
   /** Uploads the next changes file, if there is one, and then the head. */
   async #uploadNext(): Promise<true> {
-    const { clock, config } = this.#options;
+    const { clock } = this.#options;
     const { writer, claims } = this.#opened;
     const queue = this.#queue;
     const { next } = queue;
@@ -182,7 +192,7 @@ class Uploader {
     if (isCheckDue) {
       await this.#checkTimelines(nowMs);
       this.#checkedMs = Math.max(this.#checkedMs, coveredMs);
-      this.#nextCheckMs = nowMs + Math.min(config.intervalMs, BACKUP_CHECK_MS_MAX);
+      this.#nextCheckMs = nowMs + this.#saveMs;
     }
     this.#report();
     return true;
@@ -191,7 +201,8 @@ class Uploader {
   #saveHead(): Promise<void> {
     const { doneSpans: spans, doneWallMs: currentMs, members } = this.#queue;
     const isCurrent = this.#isRestorable && currentMs > 0;
-    return this.#opened.writer.saveHead({ spans, members, ...(isCurrent && { currentMs }) });
+    const update = { spans, members, saveMs: this.#saveMs, ...(isCurrent && { currentMs }) };
+    return this.#opened.writer.saveHead(update);
   }
 
   /** Checks the stored files. @throws BackupError once, if some were lost */
@@ -270,13 +281,18 @@ class Uploader {
   }
 
   async #applyRetention(): Promise<void> {
-    const { config, stop } = this.#options;
-    const { writer, claims } = this.#opened;
+    const { config, stop, target } = this.#options;
+    const { writer, claims, cluster, isNewcomer } = this.#opened;
+    const prune = async (): Promise<void> => {
+      await claims.check();
+      await checkNotForked(target, cluster.incarnation, writer.id);
+      await writer.prune(config);
+    };
+    // This may be a clone. Its original needs time to notice it, and to begin another timeline.
+    if (!isNewcomer) await this.#retries.pause(watchMsOf(writer) + 2 * this.#saveMs);
     // The first run finishes one that an earlier leader began.
     for (let isFirst = true; !stop.aborted; isFirst = false) {
-      if (isFirst || writer.expired(config).length > 0) {
-        await this.#retries.run('retention', () => claims.check().then(() => writer.prune(config)));
-      }
+      if (isFirst || writer.expired(config).length > 0) await this.#retries.run('retention', prune);
       await this.#pause();
     }
   }

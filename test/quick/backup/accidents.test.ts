@@ -1,12 +1,13 @@
 /** After an accident, a restore gives the requested state or is refused. Time is virtual. */
 
 import t, { type Test } from 'tap';
-import type { BackupConfig } from '../../../include/backup.ts';
+import { type BackupConfig, BackupError } from '../../../include/backup.ts';
 import { chooseTimeline } from '../../../src/backup/restore/choose-timeline.ts';
 import { verifyTimeline } from '../../../src/backup/restore/verify.ts';
 import { timeoutReason } from '../../../src/commands/backups/backup/wait.ts';
 import { diagnose } from '../../../src/diagnose/advice.ts';
 import { describeTarget } from '../../../src/diagnose/read-archives.ts';
+import type { ModelCluster } from '../../support/backup/model-cluster.ts';
 import { ModelSite } from '../../support/backup/model-site.ts';
 
 t.setTimeout(900_000);
@@ -250,6 +251,7 @@ t.test('a copy is detected although its last entries are the same', async (t) =>
   await site.wait(cluster);
   cluster.start();
   await site.wait(cluster);
+  cluster.kill();
   copy.start();
   t.not(await site.wait(copy), id);
 });
@@ -334,6 +336,67 @@ t.test('a drill that ran beside a quiet cluster never replaces it', async (t) =>
   await t.rejects(site.restore(), /several clusters/);
 });
 
+const NEWCOMERS: Record<
+  string,
+  (site: ModelSite, old: ModelCluster, id: string) => Promise<ModelCluster>
+> = {
+  'a trial restore': (site, old, id) => site.succeed(old, id),
+  'a forced copy': (site, old) => site.succeed(old),
+  'a clone of an older disk': (site, old) => site.create(old.history.slice(0, -2), old.incarnation),
+  'an unrelated cluster': (site) => site.create([]),
+};
+for (const [name, create] of Object.entries(NEWCOMERS)) {
+  t.test(`${name} does not back up beside a running cluster`, async (t) => {
+    const { site, cluster, id } = await setUp(t, { snapshotIntervalMs: HOUR_MS });
+    cluster.put('key');
+    await site.wait(cluster);
+    const newcomer = await create(site, cluster, id);
+    newcomer.start({ keepCount: 1 });
+    newcomer.put('trial');
+    await site.pass(10_000);
+    t.match(
+      newcomer.errors.upload,
+      `another cluster is backing up to ${site.reader.target.url}/${id}`,
+    );
+    cluster.start();
+    const { hash } = cluster.put('later');
+    t.equal(await site.wait(cluster), id);
+    await site.pass(35_000);
+    t.strictSame(cluster.errors, { upload: '', retention: '' });
+    cluster.kill();
+    t.equal(await site.restore(), hash);
+
+    newcomer.start();
+    const own = await site.wait(newcomer);
+    t.equal(await site.restore({}, own), newcomer.latest.hash, 'it goes on once that has stopped');
+    await t.rejects(site.restore(), /several clusters/, 'but does not replace it');
+  });
+}
+
+t.test("a clone that takes an idle cluster's timeline removes none of its backups", async (t) => {
+  const { site, cluster, storage, id } = await setUp(t);
+  const { revision, hash } = cluster.put('early');
+  for (const key of ['later', 'last']) {
+    await site.pass(3_500);
+    cluster.put(key);
+  }
+  await site.wait(cluster);
+  const clone = await site.create(cluster.history, cluster.incarnation);
+  clone.start({ keepCount: 1 });
+  await site.pass(10_000);
+  t.equal(await site.wait(clone), id);
+  t.equal(await site.restore({ revision }, id), hash);
+  const own = await site.wait(cluster);
+  t.equal(await site.restore({}, own), cluster.latest.hash, 'the original keeps backing up');
+  t.match(clone.errors.retention, `earlier backups of the cluster that writes ${own}`);
+
+  cluster.kill();
+  for (const name of storage.names(own)) await site.reader.target.remove(name);
+  await site.pass(20_000);
+  t.equal(clone.errors.retention, '');
+  await t.rejects(site.restore({ revision }, id), BackupError, 'the remedy resumes retention');
+});
+
 t.test('a timeline without a parent gets it from a leader that knows it', async (t) => {
   const { site, cluster } = await setUp(t);
   cluster.kill();
@@ -375,8 +438,10 @@ t.test(
     t.equal(cluster.errors.timelines, '');
     t.equal(await site.restore(), hash);
 
-    await site.found();
+    cluster.kill();
+    (await site.found()).kill();
+    cluster.start();
     await site.pass(35_000);
-    t.match(cluster.errors.timelines, /several clusters/, 'a second cluster that begins later');
+    t.match(cluster.errors.timelines, /several clusters/, 'a second cluster that ran meanwhile');
   },
 );

@@ -16,6 +16,9 @@ const STEP_COUNT = 14;
 const PROBE_COUNT = 12;
 const CLUSTERS_MAX = 3;
 
+/** Covers the longest pause between two attempts to upload, and the watch of a new timeline. */
+const SETTLE_MS = 8_000;
+
 /** How many restores equalled the record, and how many were refused. */
 export type Tally = { restored: number; refused: number };
 
@@ -70,8 +73,12 @@ export async function runModel(directory: string, seed: number, tally: Tally): P
     if (!cluster.isRunning) cluster.start();
     cluster.put(`last of ${site.clusters.indexOf(cluster)}`);
   }
-  for (const cluster of site.clusters) {
+  await site.pass(SETTLE_MS);
+  // A cluster without backups waits for those that have some, so they go first and then stop.
+  const isWaiting = ({ progress }: ModelCluster): number => Number(progress === undefined);
+  for (const cluster of site.clusters.toSorted((a, b) => isWaiting(a) - isWaiting(b))) {
     const id = await site.wait(cluster);
+    cluster.kill();
     assert.equal(await site.restore({}, id), cluster.latest.hash, 'the latest state');
     const timeline = (await chooseTimeline(site.reader.target, id))!;
     assert.deepEqual(await verifyTimeline({ ...site.reader, identities: [] }, timeline), []);
