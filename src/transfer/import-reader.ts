@@ -106,9 +106,15 @@ export class ImportReader {
     if (members.has('flags')) return this.#consulPair(members);
     const kvs = members.get('kvs');
     const isResponse = Array.isArray(kvs) ? kvs.length === 0 : isEmptyResponse(members);
-    if (!isResponse) return readRecord(members);
+    if (!isResponse) return this.#ownPair(members);
     this.#isPartial ||= members.get('more') === true;
     return undefined;
+  }
+
+  #ownPair(members: Members): PairRecord | undefined {
+    const pair = readRecord(members);
+    const lacksTtl = members.has('lease') && pair.lease === undefined;
+    return lacksTtl && this.#skipsLeased('lease') ? undefined : pair;
   }
 
   #etcdPair(members: Members): PairRecord | undefined {

@@ -5,7 +5,8 @@
  *   {"key":"bin","value":{"base64":"/wA="},"lease":"00000000000004d2","ttl":60}
  *
  * Valid UTF-8 is written as a string, and other bytes as an object with their base64. A pair that
- * is attached to a lease also has the lease's id in hex and its granted TTL in seconds.
+ * is attached to a lease also has the lease's id in hex and its granted TTL in seconds. The
+ * TTL is missing if the lease had ended before the export.
  */
 
 import { isUtf8 } from 'node:buffer';
@@ -31,9 +32,9 @@ const LEASE_ID_MAX = 2n ** 63n - 1n;
 
 const NAMES: readonly string[] = ['key', 'value', 'lease', 'ttl'];
 
-/** Formats a pair as a JSON line, including its line feed. */
-export function writeRecord({ key, value }: KeyValue, lease: RecordLease | undefined): string {
-  const held = lease && { lease: leaseName(lease.id), ttl: lease.ttlSeconds };
+/** Formats a pair as a JSON line, including its line feed. @param ttl its lease's, in seconds */
+export function writeRecord({ key, value, lease }: KeyValue, ttl: number | undefined): string {
+  const held = lease !== 0n && { lease: leaseName(lease), ...(ttl && { ttl }) };
   return `${printJson({ key: bytesJson(key), value: bytesJson(value), ...held })}\n`;
 }
 
@@ -49,7 +50,7 @@ export function readMembers(text: string): Members {
   }
 }
 
-/** Reads a pair from its object. @throws Error stating what was expected */
+/** Reads a pair. It gets no lease if the TTL is missing. @throws Error stating what was expected */
 export function readRecord(members: Members): PairRecord {
   for (const name of members.keys()) {
     if (!NAMES.includes(name)) {
@@ -97,6 +98,7 @@ function readLease(lease: unknown, ttl: unknown): RecordLease | undefined {
   }
   const id = BigInt(`0x${lease}`);
   if (id === 0n || id > LEASE_ID_MAX) throw new Error('expected lease to be 1 to 7fffffffffffffff');
+  if (ttl === undefined) return undefined;
   if (typeof ttl !== 'number' || !Number.isSafeInteger(ttl) || ttl <= 0) {
     throw new Error('expected ttl to be a positive whole number of seconds');
   }

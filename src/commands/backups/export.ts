@@ -5,7 +5,7 @@ import type { KeyValue } from '../../../include/kvstore.ts';
 import { textToBytes } from '../../base/byte-text.ts';
 import { COUNT_FORM, parseCount } from '../../base/quantities.ts';
 import { outwaitRateLimit } from '../../client/operations/retry.ts';
-import { type RecordLease, writeRecord } from '../../transfer/pair-record.ts';
+import { writeRecord } from '../../transfer/pair-record.ts';
 import { patientPages } from '../../transfer/patient-pages.ts';
 import { rejectPositionals } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
@@ -25,8 +25,8 @@ const ENDED_LEASE_TTL_SECONDS = 60;
 const DETAILS = `\
 Writes one JSON object per key to stdout, such as {"key":"a","value":"10"}. Bytes that are not \
 valid UTF-8 are written as {"base64":"..."}. A key that is attached to a lease also has the ID \
-and TTL of the lease. With --rev, a key whose lease has ended is exported without one. \
-Progress and a summary go to stderr.`;
+and TTL of the lease. With --rev, a lease that has ended has no TTL, so import needs \
+--leased-keys. Progress and a summary go to stderr.`;
 
 export const command: Command = defineCommand({
   summary: 'export keys and values as JSON lines',
@@ -57,13 +57,13 @@ async function exportPairs(
   revision: number,
   signal: AbortSignal,
 ): Promise<number> {
-  const leases = new Map<bigint, RecordLease | undefined>();
+  const ttls = new Map<bigint, number | undefined>();
   const fetchLeases = async (pairs: readonly KeyValue[]): Promise<void> => {
     const ids = new Set(pairs.map(({ lease }) => lease));
-    const unknown = [...ids].filter((id) => id !== 0n && !leases.has(id));
+    const unknown = [...ids].filter((id) => id !== 0n && !ttls.has(id));
     const lookUp = async (id: bigint): Promise<void> => {
-      const fetch = () => fetchLease(client, id, revision === 0);
-      leases.set(id, await outwaitRateLimit(client, signal, fetch));
+      const fetch = () => fetchTtl(client, id, revision === 0);
+      ttls.set(id, await outwaitRateLimit(client, signal, fetch));
     };
     while (unknown.length > 0) await Promise.all(unknown.splice(0, LOOKUPS_MAX).map(lookUp));
   };
@@ -83,7 +83,7 @@ async function exportPairs(
     shown = page.revision;
     await fetchLeases(page.kvs);
     if (isTtyStream(terminal.output)) line.clear();
-    for (const pair of page.kvs) terminal.write(writeRecord(pair, leases.get(pair.lease)));
+    for (const pair of page.kvs) terminal.write(writeRecord(pair, ttls.get(pair.lease)));
     count += page.kvs.length;
     await terminal.drained();
     progress.show(count, total?.count, KEYS);
@@ -101,16 +101,15 @@ async function countPairs(client: Client, prefix: Buffer, revision: number) {
 }
 
 /**
- * Returns the lease's granted TTL. A lease that ends during an export of the current revision is
- * kept, or an import would make locks permanent. `--rev` recovers the keys of an ended lease, so
- * they get none.
+ * Returns the lease's granted TTL. An export of the current revision must be fit for a plain
+ * import, even if a lease ends meanwhile. With `--rev`, the operator decides at the import.
  */
-async function fetchLease(
+async function fetchTtl(
   client: Client,
   id: bigint,
   isCurrent: boolean,
-): Promise<RecordLease | undefined> {
+): Promise<number | undefined> {
   const { ttlSeconds, grantedTtlSeconds } = await client.leaseTimeToLive(id);
-  if (ttlSeconds >= 0) return { id, ttlSeconds: grantedTtlSeconds };
-  return isCurrent ? { id, ttlSeconds: ENDED_LEASE_TTL_SECONDS } : undefined;
+  if (ttlSeconds >= 0) return grantedTtlSeconds;
+  return isCurrent ? ENDED_LEASE_TTL_SECONDS : undefined;
 }

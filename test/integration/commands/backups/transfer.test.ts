@@ -86,12 +86,18 @@ t.test('export followed by import reproduces keys, values and leases', async (t)
   }
 });
 
-t.test('a pair whose lease is gone is exported without it', async (t) => {
+t.test('a pair whose lease is gone becomes permanent only with a flag', async (t) => {
   const { client, run } = await startOneNode(t);
-  const { id } = await client.grantLease(600);
+  const { id } = await client.grantLease(600, { id: 7n });
   const { revision } = await client.put('a', '1', { lease: id });
   await client.revokeLease(id);
-  t.equal((await run(`export --rev ${revision}`)).out, '{"key":"a","value":"1"}\n');
+  const { out } = await run(`export --rev ${revision}`);
+  t.equal(out, '{"key":"a","value":"1","lease":"0000000000000007"}\n');
+  t.match(await run('import', out), { exitCode: /^[1-9]/, err: /line 1: .*--leased-keys skip/ });
+  t.match(await run('import --leased-keys skip', out), { exitCode: 0, err: /1 keys .* skipped/ });
+  t.equal(await client.get('a'), undefined);
+  t.match(await run('import --leased-keys detach', out), { exitCode: 0 });
+  t.equal((await client.get('a'))?.lease, 0n);
 });
 
 t.test('a pair whose lease ends during an export stays leased', async (t) => {
@@ -180,7 +186,7 @@ t.test('import', async (t) => {
     ['{"key":"a","value":"","x":1}', 'expected key, value, lease, ttl only, not "x"'],
     ['{"key":"a","value":"","lease":"zz","ttl":1}', 'expected lease to be a hexadecimal ID'],
     ['{"key":"a","value":"","lease":"0","ttl":1}', 'expected lease to be 1 to 7fffffffffffffff'],
-    ['{"key":"a","value":"","lease":"1"}', 'expected ttl to be a positive whole number'],
+    ['{"key":"a","value":"","lease":"1","ttl":0}', 'expected ttl to be a positive whole number'],
   ] as const;
   for (const [line, why] of refused) {
     await t.test(`the line ${line} is rejected with its number`, async (t) => {
