@@ -65,10 +65,6 @@ const ETCD_URLS =
   `--listen-client-urls ${ETCD_URL} --advertise-client-urls ${ETCD_URL} ` +
   '--listen-peer-urls http://10.0.0.20:2380';
 
-/** Matches the Kubernetes guide's command for the last member of a cluster that no page starts. */
-const SAVE_FROM_SURVIVOR = /^kvorum snapshot save \S+ --consistency s --format etcd /;
-const SURVIVOR = 'kvorum serve --id 0 --conf survivor.conf --data-dir survivor';
-
 /** The steps that the pages give in prose, each with the command that it precedes. */
 const PROSE_STEPS: readonly (readonly [before: RegExp, step: string])[] = [
   [MOVE_FROM_ETCD, 'wait'],
@@ -135,11 +131,6 @@ class Reader {
   async follow(command: string): Promise<string> {
     for (const [before, step] of PROSE_STEPS) if (before.test(command)) await this.follow(step);
     if (command === 'wait') return await this.#waitForJobs();
-    if (SAVE_FROM_SURVIVOR.test(command)) {
-      await this.type("echo '0 10.0.0.1 7001 client=12379' >survivor.conf");
-      await this.#start(SURVIVOR);
-      return await this.type(command).finally(() => this.#servers.get('survivor').stop('SIGTERM'));
-    }
     if (SERVER.test(command)) {
       if (JOB.test(command)) this.#jobs.push(Number(await this.type(`${command}; echo $!`)));
       else await this.#start(command);

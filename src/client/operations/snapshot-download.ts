@@ -248,7 +248,10 @@ class Download {
       return;
     }
     const what = `the member cannot confirm that its data is current (${error.message})`;
-    this.fail(new KvorumError(ErrorCode.NoLeader, this.#refusal(what), { cause: error }));
+    // After a crash, the store lacks the member's last writes until a leader commits them again.
+    const remedy =
+      'if the quorum is lost for good, start the survivor with --force-new-cluster and save again';
+    this.fail(new KvorumError(ErrorCode.NoLeader, refusal(what, remedy), { cause: error }));
   }
 
   #handleAlarms({ nodeId: own, alarms }: AlarmsReply): void {
@@ -258,19 +261,18 @@ class Download {
     const body = { serializable: false };
     if (!isCorrupt) return this.#request(MEMBERS_ID, { type: FrameType.MemberList, body });
     const what = 'the member has a CORRUPT alarm, so its data may be wrong';
-    this.fail(new KvorumError(ErrorCode.CorruptCluster, this.#refusal(what)));
+    this.fail(new KvorumError(ErrorCode.CorruptCluster, refusal(what, this.#inspection())));
   }
 
-  /** Returns a message with the command that saves the member's data as it is. */
-  #refusal(what: string): string {
+  /** Returns the remedy that saves the member's data as it is. */
+  #inspection(): string {
     const { endpoint, shownEndpoint = endpoint.name } = this.#options;
     // Only a conversion to etcd's format asks for a preview.
     const format = this.#file.preview === undefined ? '' : ' --format etcd';
     const flags = `--consistency s${format} --endpoints ${shownEndpoint}`;
     return (
-      `kvorum: no snapshot was saved: ${what}; use another member, or save what this one has ` +
-      `with \`kvorum snapshot save rescued.db ${flags}\` and your TLS and login flags ` +
-      '(`serializable: true` in the library)'
+      `to inspect this one's data, run \`kvorum snapshot save suspect.db ${flags}\` with your ` +
+      'TLS and login flags (`serializable: true` in the library)'
     );
   }
 
@@ -323,4 +325,8 @@ class Download {
     this.#consumed.catch(this.fail);
     return this.#consumed;
   }
+}
+
+function refusal(what: string, remedy: string): string {
+  return `kvorum: no snapshot was saved: ${what}; use another member or, ${remedy}`;
 }

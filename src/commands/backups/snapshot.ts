@@ -25,7 +25,7 @@ const SNAPSHOT_SAVE_FLAGS = {
     requiresArg: true,
     describe:
       'l (linearizable) saves every acknowledged write or fails; s (serializable) saves what the ' +
-      'node has, even without a quorum or with a CORRUPT alarm',
+      'node has applied, even with a CORRUPT alarm, and may lack writes that it acknowledged',
     defaultDescription: 'l',
   },
   'backup-recipients': {
@@ -104,7 +104,6 @@ const saveCommand = defineCommand({
     'kvorum snapshot save backup.db',
     'kvorum snapshot save - > backup.db',
     'kvorum snapshot save etcd.db --format etcd',
-    'kvorum snapshot save survivor.db --consistency s',
   ],
   run: async (argv, context) => {
     const path = onlyPath(argv);

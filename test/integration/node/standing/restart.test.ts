@@ -14,6 +14,7 @@ import { gatewayFor } from '../../../support/gateway/test-gateway.ts';
 import { GrowingCluster } from '../../../support/node/growing-cluster.ts';
 import { until } from '../../../support/wait.ts';
 
+const FORCE_FIRST = 'start the survivor with --force-new-cluster and save again';
 const LOCAL = { serializable: true };
 
 /** Starts two voters, of which neither has a quorum alone, and writes a key. */
@@ -80,7 +81,7 @@ t.test('a crashed survivor answers a gRPC call for a snapshot, and refuses other
   await until(() => reader!.isClosed);
   t.match(await saver!.ask('/etcdserverpb.Maintenance/Snapshot', request), {
     code: `${GrpcCode.FailedPrecondition}`,
-    message: '--consistency s --format etcd',
+    message: FORCE_FIRST,
   });
 });
 
@@ -96,19 +97,18 @@ t.test('a cleanly stopped member serves local reads without a quorum, but no bac
   const { ports } = await gatewayFor(t, endpoint, member.options.clusterId, { secret: 'gateway' });
   const file = `${cluster.directoryOf(0)}.snapshot`;
   const save = ['snapshot', 'save', file, '--endpoints', endpoint, '--command-timeout=60s'];
-  const remedy = `snapshot save rescued.db --consistency s --endpoints ${endpoint}`;
   const [command, call] = await Promise.all([
     runCommand(save),
     fetch(`http://127.0.0.1:${ports[0]}/v3/maintenance/snapshot`, { method: 'POST', body: '{}' }),
     t.rejects(
       client.snapshot(() => t.fail('nothing is saved')),
-      { code: ErrorCode.NoLeader, message: remedy },
+      { code: ErrorCode.NoLeader, message: FORCE_FIRST },
     ),
   ]);
-  t.match(command, { exitCode: ExitCode.Interrupted, err: remedy });
+  t.match(command, { exitCode: ExitCode.Interrupted, err: FORCE_FIRST });
   t.notOk(existsSync(file));
-  const message = /snapshot save rescued.db --consistency s --format etcd --endpoints /;
-  t.match((await call.json()).error, { code: GrpcCode.FailedPrecondition, message });
+  t.notMatch(command.err, '--consistency');
+  t.match((await call.json()).error, { code: GrpcCode.FailedPrecondition, message: FORCE_FIRST });
   t.equal((await runCommand([...save, '--consistency=s'])).exitCode, 0);
   t.ok(existsSync(file));
 });
