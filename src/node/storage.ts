@@ -69,8 +69,8 @@ export async function openStorage(
     }
     renewIfEmpty(directory, random, wal);
     const storage = { directory, diskRetry, wal, recovered, store, isJustForced };
-    if (!options.forcesNewCluster) {
-      if (given.forcesNewCluster && !isJustForced) checkLeftoverFlag(options, storage);
+    const hasFlag = given.forcesNewCluster === true && !isJustForced;
+    if (!hasFlag || (!options.forcesNewCluster && !checkLeftoverFlag(options, storage))) {
       checkTermUsable(recovered, directory.walPath);
       return storage;
     }

@@ -7,7 +7,8 @@
  *
  * Only the forced member itself may ignore the flag. A copy of its directory has the record too,
  * and would run as that member and write into its cluster. A restore of several members leaves such
- * a record as well, because the flag would split them. Both starts are refused.
+ * a record as well, because the flag would split them. Both starts are refused. A
+ * directory that lists no other member can harm none, so at another address it is forced again.
  */
 
 import { join } from 'node:path';
@@ -27,6 +28,7 @@ import type { Clock } from '../../base/clock.ts';
 import type { Random } from '../../base/random.ts';
 import type { Store } from '../../kvstore/store.ts';
 import { withAncestor } from '../../model/ancestors.ts';
+import { isAlone } from '../../model/configuration.ts';
 import { remoteName } from '../../rpc/connections/remote-name.ts';
 import { nodeOf } from '../peers/nodes-conf.ts';
 import { type PeerAddress, recordOf, rosterOfNodes } from '../peers/roster.ts';
@@ -74,9 +76,10 @@ export function isForceDue(
 /**
  * Checks a start whose flag is set, but not due.
  *
- * @throws NodeFault ForceRefused unless this is the forced member, at the address of that start
+ * @returns whether to force the directory after all, because a sole member has another address
+ * @throws NodeFault ForceRefused if it has other members, unless it is the forced one in its place
  */
-export function checkLeftoverFlag(options: ForcedStartOptions, files: ForcedFiles): void {
+export function checkLeftoverFlag(options: ForcedStartOptions, files: ForcedFiles): boolean {
   const { path } = files.directory;
   const use = files.directory.forceUse();
   const rearm = `remove the file ${join(path, FORCE_USED_NAME)}`;
@@ -88,6 +91,7 @@ export function checkLeftoverFlag(options: ForcedStartOptions, files: ForcedFile
     throw new NodeFault(FaultKind.ForceRefused, what, { path, remedy });
   }
   if (!isAtForcedAddress(options, files, use?.address)) {
+    if (isAlone(configurationOf(files.recovered), options.id)) return true;
     const what =
       '--force-new-cluster has already acted on this data directory at another address than ' +
       `${addressOf(options)}, so it may be a copy of a member that still runs`;
@@ -99,6 +103,7 @@ export function checkLeftoverFlag(options: ForcedStartOptions, files: ForcedFile
   options.log.warn('new cluster not forced again', {
     remedy: 'remove --force-new-cluster; it acts again only after a start without it',
   });
+  return false;
 }
 
 function isAtForcedAddress(

@@ -131,14 +131,28 @@ for (const release of ['this release', 'release 0.10']) {
     const port = await cluster.choosePort();
     const moved = { ...SKIPPING, forcedPlace: { address: '127.0.0.1', port, clientPort: 0 } };
     const refusal = { kind: FaultKind.ForceRefused, message: /at another address/ };
-    await t.rejects(restart(cluster, moved), refusal, 'while the member is alone');
-    t.equal((await restart(cluster, SKIPPING)).revision, revision, 'and ignored at its own');
+    t.equal((await restart(cluster, SKIPPING)).revision, revision, 'it is ignored at its own');
     await cluster.add(cluster.client([0]), true);
-    await t.rejects(restart(cluster, moved), refusal, 'and after another has joined');
+    await t.rejects(restart(cluster, moved), refusal, 'once another member has joined');
 
     await rm(record);
     cluster.ports.set(0, port);
     t.ok((await restart(cluster, moved)).revision > revision, 'the remedy lets the flag act');
+  });
+
+  t.test(`a flag that ${release} has used moves a sole member`, async (t) => {
+    const { cluster } = await lose(t);
+    const { revision } = await restart(cluster, SKIPPING);
+    if (release === 'release 0.10') await writeFile(join(cluster.directoryOf(0), 'force-used'), '');
+    const port = await cluster.choosePort();
+    cluster.ports.set(0, port);
+    const moved = { ...SKIPPING, forcedPlace: { address: '127.0.0.1', port, clientPort: 0 } };
+    const first = await restart(cluster, moved);
+    t.ok(first.revision > revision, 'it may be a copy, so it begins another history');
+    const client = cluster.client([0]);
+    t.equal(`${(await client.get('d/0'))?.value}`, 'kept');
+    t.match((await client.members()).members, { length: 1, 0: { port } });
+    t.equal((await restart(cluster, moved)).revision, first.revision, 'only once');
   });
 }
 
