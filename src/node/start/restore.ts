@@ -32,7 +32,7 @@ import { createSystemDisk, type Disk } from '../disk/disk.ts';
 import { generateIncarnation, generateReplacement } from '../standing/own-incarnation.ts';
 import { openWal } from '../wal/wal.ts';
 import { type DataDirectory, openDataDirectory } from './data-directory.ts';
-import { DIRECTORY_MODE } from './directory-files.ts';
+import { DIRECTORY_MODE, makeDirectory } from './directory-files.ts';
 import { DRAFT_NAME, leavesEmpty } from './empty-directory.ts';
 import { IDENTITY_NAME, rewriteIdentity } from './identity-file.ts';
 import { AUTOMATIC_ORIGIN, ORIGIN_NAME, TIMELINE_NAME } from './standing-files.ts';
@@ -150,11 +150,12 @@ export async function restoreDirectory(options: RestoreOptions): Promise<Restore
     if (exists) moveContent(draft, path);
     else fs.renameSync(draft, path);
     syncDirectoryNow(exists ? path : dirname(path));
+    if (walDir === undefined) return restored;
     // In etcd's layout, only the first start knows whether `--regular-files-only` forbids a link.
-    if (walDir !== undefined && options.createLayout === undefined) {
-      // Opening moves the WAL. After a crash before that, the member's first start does.
-      await (await openDataDirectory({ path, walDir, clusterId, nodeId })).close();
-    }
+    // Runbooks give the directory to the service's user before that.
+    if (options.createLayout !== undefined) makeDirectory(resolve(walDir));
+    // Opening moves the WAL. After a crash before that, the member's first start does.
+    else await (await openDataDirectory({ path, walDir, clusterId, nodeId })).close();
     return restored;
   } catch (cause) {
     if (fs.existsSync(draft)) fs.rmSync(draft, { recursive: true, force: true });
