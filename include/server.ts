@@ -55,7 +55,7 @@ export type ServerConfig = ServerTuning &
       /** Whether to keep sockets out of `dataDir`. */
       readonly hasOnlyRegularFiles?: boolean;
     };
-    /** Whether the member keeps the cluster id from a restore, or from a force at a new address. */
+    /** Whether an empty member restarts under the cluster id of peers that were restored. */
     readonly followsRestore: boolean;
     /**
      * If set, the member continues alone, and adds `bumpRevision` to its revision. A replica does

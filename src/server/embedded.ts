@@ -68,7 +68,7 @@ export function embeddedConfig(options: CreateNodeOptions): ServerConfig {
     publishes: 'never',
     tls,
     log: undefined,
-    followsRestore: false,
+    followsRestore: true,
     warnings: [],
   };
 }

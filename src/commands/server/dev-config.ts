@@ -40,6 +40,7 @@ export function readDevConfigs(given: ServerSettings, terminal: Terminal): DevCo
     publishes: 'never',
     tls,
     log,
+    // The gateways outlive their nodes, and keep the cluster id of their start.
     followsRestore: false,
   }));
 }

@@ -26,7 +26,7 @@ import type { MemberIdentity } from './join.ts';
  * @throws NodeFault if the directory's identity file cannot be read
  */
 export function listedIdentity(
-  { followsRestore, forceNewCluster }: Pick<ServerConfig, 'followsRestore' | 'forceNewCluster'>,
+  { forceNewCluster }: Pick<ServerConfig, 'forceNewCluster'>,
   listed: { readonly id: NodeId; readonly cluster: ClusterConfig },
   dataDir: string,
 ): MemberIdentity {
@@ -39,11 +39,8 @@ export function listedIdentity(
   // At the first start with `--force-new-cluster` at a new address, `bornId` does not match the new
   // list yet. That start records it.
   const isForcedToNewAddress = forceNewCluster?.isAddressGiven === true;
-  // `followsRestore` permits both exceptions, despite its name. `kvorum serve` and `kvorum etcd`
-  // set it, but `dev` and an embedded node do not.
-  const takesStoredId = followsRestore && (belongsToList || isForcedToNewAddress);
   // The node will refuse the directory, with an error that names both clusters.
-  if (!takesStoredId) return { id, cluster };
+  if (!belongsToList && !isForcedToNewAddress) return { id, cluster };
 
   const { clusterId, nodeId } = stored;
   // A list of several members names this member's id, so only the cluster id changes.

@@ -10,6 +10,8 @@ import { ServerExitCode } from '../../../include/server.ts';
 import { messageLine } from '../../base/printable.ts';
 import { startThread } from '../../base/thread.ts';
 import { End, ThreadConnections } from '../../rpc/connections/memory-pair.ts';
+import type { MemberIdentity } from '../bootstrap/join.ts';
+import { listedIdentity } from '../bootstrap/listed-identity.ts';
 import { openServerLog } from '../log/log.ts';
 import type { ConnectToNode } from '../threads/frontend-supervisor.ts';
 import { createFrontends, generateSecret } from '../threads/frontends.ts';
@@ -28,7 +30,7 @@ export type DevMember = FaultTarget & {
 
 /** Starts a member's threads. The gateway opens its port once the node has started. */
 export function startMember(config: DevConfig, writeError: (text: string) => void): DevMember {
-  const { id, cluster } = config.bootstrap;
+  const { id, cluster } = identityOf(config);
   const secret = generateSecret();
   const thread = new NodeThread({ config, secret, frozen: new SharedArrayBuffer(4) }, writeError);
   const created = createFrontends(config, {
@@ -59,6 +61,16 @@ export function startMember(config: DevConfig, writeError: (text: string) => voi
   });
   const { stop, send, kill, restart, freeze, thaw } = thread;
   return { id, stop, send, kill, restart, freeze, thaw, started, ended };
+}
+
+/** A restored directory has another cluster id than the member list, and the gateway needs it. */
+function identityOf(config: DevConfig): MemberIdentity {
+  try {
+    return listedIdentity(config, config.bootstrap, config.dataDir);
+  } catch {
+    // The node's thread fails on the same file and reports it, while the other nodes run.
+    return config.bootstrap;
+  }
 }
 
 /** A node's worker thread, which is replaced when the node is killed and restarted. */

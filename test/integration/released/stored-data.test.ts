@@ -47,7 +47,7 @@ async function withNode(
 ): Promise<void> {
   const dataDir = join(home, name);
   const conf = parseNodesConf('nodes.conf', readFileSync(join(home, 'nodes.conf'), 'utf8'));
-  const { cluster } = listedIdentity({ followsRestore: true }, { id: 0, cluster: conf }, dataDir);
+  const { cluster } = listedIdentity({}, { id: 0, cluster: conf }, dataDir);
   const options = { ...nodeOptionsOf(t, 0, cluster, dataDir), version: RELEASE, listens: false };
   const node = await startNode(options);
   const clients: Client[] = [];

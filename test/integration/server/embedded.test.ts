@@ -1,13 +1,16 @@
 /** The client port of a node that `createNode` starts. */
 
 import { execFile } from 'node:child_process';
-import { mkdtempSync } from 'node:fs';
+import { mkdtempSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import t from 'tap';
 import { createNode, NO_LOG } from '../../../src/kvorum.ts';
+import { Child } from '../../support/child.ts';
+import { runCommand } from '../../support/commands/fake-terminal.ts';
 import { freePorts, listenOnLoopback } from '../../support/free-ports.ts';
+import { COMMAND } from '../../support/program.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 const HOST = '127.0.0.1';
@@ -65,4 +68,35 @@ t.test('a program that is run with --input-type serves client= and then exits', 
     await node.stop();`;
   const args = ['--input-type=module', '-e', program];
   t.equal((await promisify(execFile)(process.execPath, args)).stdout, '200\n');
+});
+
+t.test('createNode and dev start on a restored directory', async (t) => {
+  const { options, port, clientPort } = await loneMember();
+  const [file, conf] = [join(root, 'saved'), join(root, 'nodes.conf')];
+  const run = async (...words: string[]): Promise<void> => {
+    t.match(await runCommand(words), { exitCode: 0 }, words[1]);
+  };
+  const original = await createNode(options);
+  const client = original.client();
+  await client.put('a', 'saved').finally(() => client.close());
+  await run('snapshot', 'save', file, `--endpoints=${HOST}:${port}`, '--command-timeout=60s');
+  await original.stop();
+
+  const alone = join(root, 'alone');
+  writeFileSync(conf, '0 embedded 1\n');
+  await run('snapshot', 'restore', file, '--id=0', `--conf=${conf}`, `--data-dir=${alone}`);
+  const restored = await createNode({ dataDir: alone });
+  const reader = restored.client();
+  t.equal(`${(await reader.get('a').finally(() => reader.close()))?.value}`, 'saved');
+  await restored.stop();
+
+  const home = join(root, 'dev');
+  writeFileSync(conf, `0 ${HOST} ${port} client=${clientPort}\n`);
+  await run('snapshot', 'restore', file, '--id=0', `--conf=${conf}`, `--data-dir=${home}/node-0`);
+  const dev = new Child([...COMMAND, 'dev', `--conf=${conf}`, `--data-dir=${home}`]).endWith(t);
+  await dev.printed('gateway started');
+  const request = { method: 'POST', body: JSON.stringify({ key: btoa('a') }) };
+  const response = await fetch(`http://${HOST}:${clientPort}/v3/kv/range`, request);
+  t.match(await response.json(), { kvs: [{ value: btoa('saved') }] });
+  await dev.stop('SIGTERM');
 });

@@ -36,7 +36,7 @@ async function restored<T>(
     const dataDir = join(home, `${id}`);
     const place = [`--id=${id}`, `--conf=${join(home, 'nodes.conf')}`, `--data-dir=${dataDir}`];
     t.match(await runCommand([...words, ...place]), { exitCode: 0 });
-    const { cluster } = listedIdentity({ followsRestore: true }, { id, cluster: conf }, dataDir);
+    const { cluster } = listedIdentity({}, { id, cluster: conf }, dataDir);
     const timing = { heartbeatMs: 30, electionMs: 200 };
     nodes.push(await startNode({ ...nodeOptionsOf(t, id, cluster, dataDir), ...timing }));
   }
