@@ -46,6 +46,9 @@ export const Bucket = {
 /** Names of the buckets that kvorum adds (store/own-buckets.ts). */
 export const OwnBucket = { Auth: 'kvorum.auth', Meta: 'kvorum.meta', V2: 'kvorum.v2' } as const;
 
+/** An empty bucket that marks an export which had no bucket of alarms (store/own-buckets.ts). */
+export const NO_ALARM_BUCKET = 'kvorum.no-alarm';
+
 /** Size of a revision key, and of a tombstone's revision key. */
 export const REVISION_BYTES = 17;
 export const TOMBSTONE_BYTES = 18;

@@ -30,7 +30,7 @@ import { isNodeKey } from '../../kvstore/state/v2-table.ts';
 import { sweptRevision } from '../../kvstore/writes/compaction.ts';
 import { shownUrls } from '../../model/member-urls.ts';
 import { BoltWriter, createTrialWriter } from '../bbolt/writer.ts';
-import { Bucket, OwnBucket } from '../database/database.ts';
+import { Bucket, NO_ALARM_BUCKET, OwnBucket } from '../database/database.ts';
 import {
   encodeLease,
   encodeMember,
@@ -195,7 +195,10 @@ class Conversion {
     this.#putUsers();
     this.#putMembers();
     this.#putMeta();
-    for (const name of Object.values(Bucket)) if (!this.#written.has(name)) this.#writerFor(name);
+    const names = Object.values(Bucket).filter((name) => name !== Bucket.Alarm);
+    for (const name of [...names, NO_ALARM_BUCKET]) {
+      if (!this.#written.has(name)) this.#writerFor(name);
+    }
     this.#writer.endBucket(this.#bucket!);
     return this.#writer;
   }

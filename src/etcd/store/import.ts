@@ -54,7 +54,7 @@ import {
 import { RevisionReader } from '../database/revisions.ts';
 import { withFile } from '../file-source.ts';
 import { addStep, encodeLeaseId, KeyChains, type KeySinks } from './key-chains.ts';
-import { loadOwnBuckets, readExportedStore } from './own-buckets.ts';
+import { hasOwnV2Keys, loadOwnBuckets, readExportedStore, wasServedByEtcd } from './own-buckets.ts';
 import { PairSorter } from './pair-sorter.ts';
 
 // Finds keys and values above an older release's limits (records/oversized.ts) during an import.
@@ -99,6 +99,11 @@ class OversizedTracker {
 const YIELD_INTERVAL_BYTES = 512 * 1024;
 const PAIR_BYTES = 256;
 
+/** A database that etcd's tool has restored holds v2 keys of kvorum, which may be out of date. */
+export class DoubtfulV2Keys extends Error {
+  override readonly name = 'DoubtfulV2Keys';
+}
+
 /**
  * Imports an etcd database file into a map.
  *
@@ -133,6 +138,7 @@ export function importEtcdFile(
  * @param directory for temporary files
  * @param isJustRestored etcd's restore has written the database, and etcd has not run on it since
  * @throws KvorumError FrameMalformed if the database is corrupt or exceeds kvorum's limits
+ * @throws DoubtfulV2Keys, only if `isJustRestored`
  */
 export async function importEtcdDatabase(
   fill: BulkLoad,
@@ -148,14 +154,18 @@ export async function importEtcdDatabase(
     throw corruptFileError('the finished compaction is ahead of the scheduled compaction');
   const auth = readAuth(database, meta);
   const counts = await new Importer(fill, meta, directory).run(open);
-  const source =
-    database.isUnchangedExport || isJustRestored ? readExportedStore(open()) : undefined;
   // The file that etcd's tool has restored may come from an etcd that ran on an export.
+  const wasServed = database.isUnchangedExport
+    ? false
+    : !isJustRestored || wasServedByEtcd(database);
+  const source = wasServed === true ? undefined : readExportedStore(open());
   const isSource =
     source !== undefined &&
     counts.changedRevision <= source.revision &&
     counts.keyCount === source.keyCount &&
     auth.status.revision === source.authRevision;
+  // etcd keeps its v2 keys outside the database, so a change of those leaves no trace in it.
+  if (isSource && wasServed === undefined && hasOwnV2Keys(open())) throw new DoubtfulV2Keys();
   if (isSource) await loadOwnBuckets(open(), fill);
 
   const map = await fill.end();

@@ -9,7 +9,8 @@
  *   kvorum.v2     the V2 table with a cleared history, whose events would hold deleted values
  *
  * etcd also carries them along unchanged while it changes the rest. They describe the database only
- * until then, and an import must ignore them afterwards.
+ * until then, and an import must ignore them afterwards. To show that, an export lacks the bucket
+ * `alarm`, which every etcd server creates when it starts, and no restore does.
  */
 
 import { type AppliedPosition, type BulkLoad, Table } from '../../../include/kvstore.ts';
@@ -28,7 +29,7 @@ import { isTimeBlockKey } from '../../kvstore/state/time-index.ts';
 import { isNodeKey } from '../../kvstore/state/v2-table.ts';
 import type { BoltReader } from '../bbolt/reader.ts';
 import { corruptFileError } from '../corruption.ts';
-import { OwnBucket } from '../database/database.ts';
+import { Bucket, NO_ALARM_BUCKET, OwnBucket } from '../database/database.ts';
 
 /** The key of the cluster id. It sorts before all records of the Meta table that are kept. */
 export const CLUSTER_ID_KEY: Buffer = Buffer.from('cluster');
@@ -55,6 +56,14 @@ export function ownBucketOf(table: Table, key: Buffer): string | undefined {
 export function hasOwnV2Keys(database: BoltReader): boolean {
   for (const [key] of database.pairs(OwnBucket.V2)) if (isNodeKey(key)) return true;
   return false;
+}
+
+/**
+ * Returns whether an etcd server has run on an export, or on any earlier restore of it. Returns
+ * undefined for an export of 0.11 or earlier, which does not show that.
+ */
+export function wasServedByEtcd({ names }: BoltReader): boolean | undefined {
+  return names.includes(NO_ALARM_BUCKET) ? names.includes(Bucket.Alarm) : undefined;
 }
 
 /**

@@ -24,12 +24,14 @@ import { BoltReader } from '../../../../src/etcd/bbolt/reader.ts';
 import { crc32c } from '../../../../src/etcd/crc32c.ts';
 import {
   Bucket,
+  NO_ALARM_BUCKET,
+  OwnBucket,
   readAlarms,
   readLeases,
   readRoles,
 } from '../../../../src/etcd/database/database.ts';
 import { encodeRevisionKey } from '../../../../src/etcd/database/encode.ts';
-import { importEtcdDatabase } from '../../../../src/etcd/store/import.ts';
+import { DoubtfulV2Keys, importEtcdDatabase } from '../../../../src/etcd/store/import.ts';
 import { readExportedStore } from '../../../../src/etcd/store/own-buckets.ts';
 import { DATA_VERSIONS } from '../../../../src/kvstore/records/replay-rules.ts';
 import { restoreStore } from '../../../../src/kvstore/snapshots/restore.ts';
@@ -278,9 +280,20 @@ t.test("kvorum's buckets count after etcd's restore, and not after etcd has writ
     'a compacted deletion': (buckets) => void buckets[Bucket.Key]!.splice(0, 1, bump),
     'a change of a role': (buckets) => void buckets[Bucket.Auth]![1]![1]!.writeUInt8(99, 7),
   };
+  const old = rewritten(saved, (buckets) => {
+    delete buckets[NO_ALARM_BUCKET];
+    buckets[Bucket.Alarm] = [];
+  });
   for (const [name, write] of Object.entries(writes)) {
-    t.strictSame(showExtensions(await adopt(rewritten(saved, write), true)), plain, name);
+    t.strictSame(showExtensions(await adopt(rewritten(old, write), true)), plain, name);
   }
+  const served = rewritten(saved, (buckets) => {
+    buckets[Bucket.Alarm] = [];
+  });
+  t.strictSame(showExtensions(await adopt(served, true)), plain, 'an etcd that only started');
+  await t.rejects(adopt(old, true), DoubtfulV2Keys, 'an export of 0.11 does not show that');
+  const withoutV2 = rewritten(old, (buckets) => void delete buckets[OwnBucket.V2]);
+  t.ok(showExtensions(await adopt(withoutV2, true)).isDenied, 'without v2 keys it is imported');
 });
 
 /** Builds a database from raw revision records, which may be invalid. */
