@@ -6,23 +6,15 @@
 import type { Client, OperatorClient } from '../../include/client.ts';
 import { ALARM_KIND_NAMES } from '../../include/kvstore.ts';
 import type { TlsFiles } from '../../include/server.ts';
-import { formatByteSize } from '../base/byte-size.ts';
 import { messageOf } from '../base/errors.ts';
 import { type HttpRequest, sendHttpRequest } from '../base/http-client.ts';
-import { surveyMembers } from '../client/operations/survey.ts';
+import { atClientUrls, surveyMembers } from '../client/operations/survey.ts';
 import { ClusterService } from '../etcd/schema/cluster.ts';
+import { describeFullLeases, describeFullQuota, LEASES_MAX_METRIC } from '../model/capacity.ts';
 import { shownUrls } from '../model/member-urls.ts';
 import { MigrationError } from './errors.ts';
 import { type EtcdChannel, EtcdMember } from './etcd-channel.ts';
 import type { Task } from './task.ts';
-
-/** The share of its quota that the store may use. The rest is for the next writes. */
-const QUOTA_SHARE_MAX = 0.9;
-
-/** The advised quota, as a multiple of the store's size. */
-const QUOTA_FACTOR = 2;
-
-const MIB = 1024 * 1024;
 
 /** How to reach kvorum: natively, and at the client URLs of its members. */
 export type KvorumAccess = {
@@ -69,17 +61,27 @@ export async function refuseUnwritable(task: Task, client: Client): Promise<void
   const usedBytes = Math.max(...statuses.map(({ dbSizeInUseBytes }) => dbSizeInUseBytes));
   const quotaBytes = Math.min(...statuses.map((status) => status.quotaBytes));
   const disarm = 'run `kvorum alarm disarm`';
-  if (usedBytes > QUOTA_SHARE_MAX * quotaBytes) {
-    const [used, quota] = [usedBytes, quotaBytes].map(formatByteSize);
-    const what = `kvorum uses ${used} of its quota of ${quota}`;
-    const advisedBytes = Math.ceil((QUOTA_FACTOR * usedBytes) / MIB) * MIB;
-    const flag = `--quota-backend-bytes ${advisedBytes} (--quota-bytes for \`kvorum serve\`)`;
-    throw new MigrationError(`${what}: restart it with ${flag}, and ${disarm}`);
-  }
+  const fullQuota = describeFullQuota(usedBytes, quotaBytes);
+  if (fullQuota !== undefined) throw new MigrationError(`${fullQuota}, and ${disarm}`);
+  const running = (await atClientUrls(client, nodes)).filter(({ status }) => status !== undefined);
+  const limits = await Promise.all(
+    running.map(({ endpoint }) => leaseLimitAt(task, client, endpoint)),
+  );
+  // Any member may come to lead.
+  const fullLeases = describeFullLeases((await client.leases()).ids.length, Math.min(...limits));
+  if (fullLeases !== undefined) throw new MigrationError(fullLeases);
   const [alarm] = alarms;
   if (alarm === undefined) return;
   const what = `kvorum has a ${ALARM_KIND_NAMES[alarm.kind]} alarm of node ${alarm.nodeId}`;
   throw new MigrationError(`${what}: resolve that, and ${disarm}`);
+}
+
+async function leaseLimitAt(task: Task, client: Client, endpoint: string): Promise<number> {
+  const reply = await client.metrics({ endpoint }).catch(() => undefined);
+  const sample = reply?.families.find(({ name }) => name === LEASES_MAX_METRIC)?.samples[0];
+  if (sample !== undefined && 'value' in sample) return sample.value;
+  task.warnOnce(`cannot check how many leases kvorum at ${endpoint} allows`);
+  return Number.POSITIVE_INFINITY;
 }
 
 /** Throws if kvorum lacks something that etcd offers its clients. Warns of what it cannot tell. */

@@ -12,12 +12,7 @@
  */
 
 import { AuthAction, EXPIRE_BATCH_MAX, type SessionHeader } from '../../../include/kvstore.ts';
-import {
-  LEASE_BYTES,
-  type MemoryBudget,
-  SESSION_BYTES,
-  SESSION_IDLE_MS,
-} from '../../../include/memory.ts';
+import { type MemoryBudget, SESSION_BYTES, SESSION_IDLE_MS } from '../../../include/memory.ts';
 import type { LogIndex } from '../../../include/node.ts';
 import {
   type Command,
@@ -28,6 +23,7 @@ import {
 } from '../../../include/rpc.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { Store } from '../../kvstore/store.ts';
+import { leaseCountMax } from '../../model/capacity.ts';
 import type { Proposer } from '../propose/proposer.ts';
 import { lastIndex, type Raft } from '../raft/raft.ts';
 import { type Lessor, NO_TERM } from './lessor.ts';
@@ -102,8 +98,8 @@ export class StateBudget {
         return isFull ? ErrorCode.TooManySessions : 0;
       }
       case FrameType.LeaseGrant: {
-        const usedBytes = lessor.leaseCount * LEASE_BYTES + store.auth.sizeBytes();
-        return usedBytes >= memory.leasesBytesMax ? this.#leasesFull : 0;
+        const isFull = lessor.leaseCount >= leaseCountMax(memory, store.auth.sizeBytes());
+        return isFull ? this.#leasesFull : 0;
       }
       case FrameType.Auth: {
         // Leases do not count here, so that a flood of them cannot keep an operator out.

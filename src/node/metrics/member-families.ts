@@ -16,8 +16,10 @@ import {
 import type { MaintenanceSettings } from '../../../include/node.ts';
 import { NO_NODE, type NodeStatus, Role } from '../../../include/node.ts';
 import { ERRORS, FrameType } from '../../../include/rpc.ts';
+import { hardMemoryBudget } from '../../base/memory.ts';
 import { counter, gauge, histogram } from '../../base/metrics.ts';
 import { listAlarms } from '../../model/alarms.ts';
+import { LEASES_MAX_METRIC, leaseCountMax } from '../../model/capacity.ts';
 import type { DiskSpace } from '../disk/disk-space.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Wal } from '../wal/wal.ts';
@@ -347,10 +349,15 @@ function writeFamilies({ metrics }: MemberFigures): MetricFamily[] {
   ];
 }
 
-function leaseFamilies({ metrics }: MemberFigures): MetricFamily[] {
+function leaseFamilies({ metrics, options, store }: MemberFigures): MetricFamily[] {
   const { leaseTtls, leasesRevoked, leasesExpired } = metrics.writes;
   const renewed = metrics.requests.of(FrameType.LeaseKeepAlive)!.count;
   return [
+    gauge(
+      LEASES_MAX_METRIC,
+      "Leases that fit into this member's memory. As the leader, it grants no more.",
+      leaseCountMax(hardMemoryBudget(options.limits), store.auth.sizeBytes()),
+    ),
     counter('etcd_debugging_lease_granted_total', 'Leases granted.', leaseTtls.count),
     counter('etcd_debugging_lease_revoked_total', 'Leases revoked or expired.', leasesRevoked),
     counter(
