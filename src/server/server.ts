@@ -21,6 +21,7 @@ import { checkConfig, withTlsRules } from './check-config.ts';
 import {
   claimDataDir,
   createDataDir,
+  isTakeover,
   markDataDir,
   prepareDataDir,
 } from './etcd-import/data-dir.ts';
@@ -30,7 +31,7 @@ import type { StartObserver } from './start-observer.ts';
 import { checkPortsFree } from './threads/busy-ports.ts';
 import { createFrontends, gatewayListeners, generateSecret } from './threads/frontends.ts';
 import type { ProfileThreads } from './threads/profile-threads.ts';
-import { choosePort, ownEndpoint } from './urls.ts';
+import { choosePort, distinctUrls, ownEndpoint } from './urls.ts';
 
 /** What the caller provides to a server, apart from its configuration. */
 export type ServerHost = StartObserver & {
@@ -75,6 +76,10 @@ type Run = {
 export async function startServer(given: ServerConfig, host: ServerHost): Promise<Server> {
   const { jwt, rootLogin, warnings } = await checkConfig(given);
   if (!given.gateway.isOptional) await checkPortsFree(gatewayListeners(given));
+  // The node opens these ports only after etcd's files have been moved aside.
+  if (given.listenPeerUrls !== 'advertised' && isTakeover(given)) {
+    await checkPortsFree(distinctUrls(given.listenPeerUrls));
+  }
   const located = await prepareDataDir(withTlsRules(given), host);
   const prepared = await withCertificates(located, given.dataDir);
   const identity = await findOrRestoreIdentity(prepared, host);

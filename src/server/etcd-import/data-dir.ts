@@ -15,7 +15,9 @@ import {
   findAside,
   findOldNodeDir,
   isNodeDir,
+  moveWalAside,
   nodeDirOf,
+  ownWalDirOf,
   shutOutEtcd,
   walDirOf,
 } from './layout.ts';
@@ -71,6 +73,11 @@ export function findNodeDir({ dataDir, etcdImport }: ServerConfig): string {
   return nodeDir;
 }
 
+/** Returns whether a start would move etcd's database aside. Changes nothing. */
+export function isTakeover({ dataDir }: ServerConfig): boolean {
+  return existsSync(databaseOf(dataDirAround(dataDir) ?? dataDir));
+}
+
 /** Creates the node's directory if it is missing. @throws NodeFault */
 export function createDataDir(nodeDir: string): void {
   const path = resolve(nodeDir);
@@ -99,6 +106,9 @@ export function claimDataDir(config: ServerConfig, nodeDir: string, log: Log): v
   try {
     const path = shutOutEtcd(etcdDir);
     if (path !== undefined) log.info("moved etcd's database aside", { path });
+    const walDir = importedWalDir(config, etcdDir, path !== undefined);
+    const walPath = walDir && moveWalAside(walDir);
+    if (walPath !== undefined) log.info("moved etcd's WAL aside", { path: walPath });
   } catch (cause) {
     const database = databaseOf(etcdDir);
     if (existsSync(database)) {
@@ -108,6 +118,21 @@ export function claimDataDir(config: ServerConfig, nodeDir: string, log: Log): v
     }
     log.warn('cannot write to member/ in the data directory', { reason: String(cause) });
   }
+}
+
+/**
+ * Returns the directory of the WAL that belongs to the database which was taken over. Any other
+ * WAL in `--wal-dir` is that of another etcd, which may be running, or be the way back.
+ */
+function importedWalDir(
+  { etcdImport, walDir: given = etcdImport?.walDir }: ServerConfig,
+  etcdDir: string,
+  isJustMoved: boolean,
+): string | undefined {
+  if (findAside(etcdDir) === undefined) return undefined;
+  if (given === undefined || hasFiles(walDirOf(etcdDir))) return walDirOf(etcdDir);
+  // Releases up to 0.11 left the WAL in place. A return to etcd begins with a new WAL directory.
+  return isJustMoved || existsSync(ownWalDirOf(given)) ? given : undefined;
 }
 
 /** Marks a data directory in etcd's layout as that of a member that has started in `nodeDir`. */

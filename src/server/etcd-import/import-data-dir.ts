@@ -24,24 +24,37 @@ import type { ClusterConfig, NodeId } from '../../../include/node.ts';
 import { KvorumError } from '../../../include/rpc.ts';
 import { type ServerConfig, ServerError } from '../../../include/server.ts';
 import { createSystemClock } from '../../base/clock.ts';
+import { memoryBudget } from '../../base/memory.ts';
 import { parseEndpoint } from '../../client/routing/endpoint.ts';
 import { BoltReader } from '../../etcd/bbolt/reader.ts';
 import { hashContent, readAlarms, readMemberIds, readMeta } from '../../etcd/database/database.ts';
 import { withFile } from '../../etcd/file-source.ts';
-import { importEtcdFile } from '../../etcd/store/import.ts';
+import { DoubtfulV2Keys, importEtcdFile } from '../../etcd/store/import.ts';
 import { importV2Keys } from '../../etcd/store/import-v2.ts';
 import { readV2Store } from '../../etcd/v2/read-store.ts';
 import type { EtcdV2Tree } from '../../etcd/v2/tree.ts';
 import { countMembers, type RestoredCluster, readRestoredCluster } from '../../etcd/wal/members.ts';
 import { entriesAfter } from '../../etcd/wal/read-log.ts';
 import { listSegments, readSegments } from '../../etcd/wal/segments.ts';
+import { locationOfMap } from '../../kvstore/snapshots/restore.ts';
+import { openStore } from '../../kvstore/store.ts';
+import { describeFullLeases, describeFullQuota, leaseCountMax } from '../../model/capacity.ts';
 import { firstConfiguration } from '../../node/peers/roster.ts';
 import { restoreDirectory, restoredClusterId } from '../../node/start/restore.ts';
 import { isAutoRestored, ORIGIN_NAME } from '../../node/start/standing-files.ts';
 import { newClusterOf } from '../discovery/new-cluster.ts';
 import { SKIP_NOTICE, type StartObserver } from '../start-observer.ts';
 import { memberAddress } from '../urls.ts';
-import { type Aside, databaseOf, findAside, memberDirOf, nodeDirOf } from './layout.ts';
+import {
+  type Aside,
+  databaseOf,
+  findAside,
+  memberDirOf,
+  nodeDirOf,
+  ownWalDirOf,
+  WAL_ASIDE_NAME,
+  walDirOf,
+} from './layout.ts';
 import { alarmsAt, replay } from './replay.ts';
 
 /** Metadata read from etcd's database before the import. */
@@ -73,24 +86,54 @@ export async function importDataDir(
   observer: StartObserver,
 ): Promise<void> {
   const { dataDir } = config;
-  const { walDir } = settings;
   const path = databaseOf(dataDir);
-  const hasWal = listSegments(walDir, 0).length > 0;
-  if (!hasWal && !existsSync(path)) return;
-  if (!existsSync(path)) throw missingDatabaseError(dataDir);
+  const segments = listSegments(settings.walDir, 0);
+  if (!existsSync(path)) {
+    if (segments.length === 0 && findAside(dataDir) === undefined) return;
+    throw missingDatabaseError(dataDir);
+  }
   try {
-    checkEtcdStopped([path, ...listSegments(walDir, 0)]);
+    checkEtcdStopped([path, ...segments]);
     const database = await inspectDatabase(path);
-    if (!hasWal && database.meta.consistentIndex === 0) return;
-    if (!hasWal) {
-      const remedy = 'set --wal-dir as for etcd, or restore the database with snapshot restore';
-      throw new ServerError(`${walDir} holds no WAL for ${path}: ${remedy} --skip-hash-check`);
+    const { consistentIndex } = database.meta;
+    const walDir = await findWal(dataDir, settings.walDir, consistentIndex);
+    if (listSegments(walDir, 0).length === 0) {
+      if (consistentIndex === 0 && !existsSync(join(walDir, WAL_ASIDE_NAME))) return;
+      const remedy =
+        `set --wal-dir as for etcd, move back what a takeover has put into ${WAL_ASIDE_NAME}/, ` +
+        'or restore the database with snapshot restore --skip-hash-check';
+      throw new ServerError(`${walDir} holds no WAL for ${path}: ${remedy}`);
     }
-    await importFiles(config, settings, database, observer);
+    await importFiles(config, { ...settings, walDir }, database, observer);
   } catch (cause) {
+    if (cause instanceof DoubtfulV2Keys) throw doubtfulV2Error(dataDir);
     if (!(cause instanceof KvorumError)) throw cause;
     throw importError(dataDir, cause.message);
   }
+}
+
+/**
+ * Returns the directory of the database's WAL. etcd's restore rejects a `--wal-dir` that exists, so
+ * operators leave that flag out. The server's `--wal-dir` then has the WAL of the replaced data.
+ *
+ * @throws ServerError if the WAL may be older than the database
+ */
+async function findWal(dataDir: string, walDir: string, appliedIndex: number): Promise<string> {
+  const isRestored = async (directory: string): Promise<boolean> => {
+    const segments = listSegments(directory, 0);
+    if (segments.length !== 1) return false;
+    return readRestoredCluster(await readSegments(segments), appliedIndex) !== undefined;
+  };
+  if (walDir !== walDirOf(dataDir) && (await isRestored(walDirOf(dataDir)))) {
+    return walDirOf(dataDir);
+  }
+  // Releases up to 0.11 left etcd's WAL in place at a takeover.
+  const own = ownWalDirOf(walDir);
+  const isSuspect = existsSync(own) && listSegments(walDir, 0).length > 0;
+  if (!isSuspect || (await isRestored(walDir))) return walDir;
+  const what = `etcd's WAL in ${walDir} may be from before a takeover, and older than the database`;
+  const restore = 'if you have restored a snapshot, do so again with `kvorum etcdutl`';
+  throw new ServerError(`${what}: ${restore}; if etcd last ran on both, move ${own} away`);
 }
 
 async function importFiles(
@@ -144,12 +187,30 @@ async function importFiles(
       const active = await replay(map, to, entries, alarms);
       if (active.some(({ kind }) => kind === AlarmKind.Corrupt)) throw corruptError(dataDir);
       if (v2 !== undefined) v2Warnings = await importV2(config, map, v2);
+      await checkCapacity(config, map, to);
       return map;
     },
   });
   observer.onImported?.(memberDirOf(dataDir), revision);
   if (skips) observer.onNotice?.(SKIP_NOTICE);
   for (const warning of v2Warnings) observer.onNotice?.(`Warning: ${warning}\n`);
+}
+
+/** @throws ServerError if the member would reject writes at once or soon */
+async function checkCapacity(config: ServerConfig, map: ByteMap, path: string): Promise<void> {
+  const store = await openStore(locationOfMap(map, path));
+  let leaseCount = 0;
+  store.visitLeases(() => {
+    leaseCount += 1;
+  });
+  const countMax = leaseCountMax(memoryBudget(config.limits), store.auth.sizeBytes());
+  const excess =
+    describeFullQuota(store.size().dbSizeInUseBytes, config.maintenance.quotaBytes) ??
+    describeFullLeases(leaseCount, countMax);
+  if (excess === undefined) return;
+  throw new ServerError(
+    `the etcd data in ${config.dataDir} was not taken over. With it, ${excess}`,
+  );
 }
 
 /** @returns warnings @throws ServerError if the member would serve the v2 API without some keys */
@@ -265,7 +326,9 @@ function missingDatabaseError(dataDir: string): Error {
   if (aside === undefined)
     return new ServerError(`${path} does not exist: check that this is etcd's data directory`);
   const what = `kvorum has taken over ${dataDir}, but ${nodeDirOf(dataDir)} is missing`;
-  const again = `replace the file ${aside.from} with ${aside.path} to import etcd's old data again`;
+  const again =
+    `replace the file ${aside.from} with ${aside.path} and move the WAL out of ` +
+    `${WAL_ASIDE_NAME}/ to import etcd's old data again`;
   const empty = `move ${memberDirOf(dataDir)} and any --wal-dir away to start empty`;
   return new ServerError(`${what}: put it back, ${again}, or ${empty}`);
 }
@@ -274,6 +337,15 @@ function forcedRestoreError(dataDir: string, memberCount: number): Error {
   const what = `${dataDir} was restored as one of ${memberCount} members, and has never run`;
   const why = 'so --force-new-cluster would make a separate cluster of each';
   return new ServerError(`${what}, ${why}: remove the flag, or restore with only this member`);
+}
+
+function doubtfulV2Error(dataDir: string): Error {
+  const what = `cannot import ${dataDir}: it has v2 keys that kvorum 0.11 or earlier has saved`;
+  const why = 'which are out of date if etcd has run on that data since';
+  const remedy =
+    `move ${memberDirOf(dataDir)} away, and restore the same file with ` +
+    '`kvorum etcdutl snapshot restore`, which can tell';
+  return new ServerError(`${what}, ${why}; ${remedy}`);
 }
 
 function corruptError(dataDir: string): Error {

@@ -5,13 +5,18 @@
  *   member/kvorum/        the node's data directory
  *   member/snap           a text file in the place of etcd's directory
  *   member/snap.etcd/     that directory, with etcd's database, if etcd has run here
- *   member/wal/           etcd's WAL, or else empty: RKE2 takes it as the sign of a started member
+ *   member/wal/           RKE2 takes it as the sign of a started member
+ *   member/wal/etcd.wal/  the segments of etcd's WAL, if etcd has run here; or this in `--wal-dir`
  *
  * etcd exits if it cannot create `member/snap/`, before it reads its WAL, wherever that is. So the
  * text file keeps etcd from serving old data or none, and a copy of `member/snap/db` fails.
  *
  * If `member/snap/` cannot be renamed, as when it is a mount point, its `db` becomes `db.etcd`. A
  * link that leads nowhere takes its place, through which etcd can neither open nor create a file.
+ *
+ * Segments that stayed in place would be replayed over a database that is restored later. etcd
+ * takes any name that ends with `.wal` for a WAL. So if only its database is put back, it fails on
+ * `etcd.wal/`, instead of bootstrapping a new cluster on that database.
  *
  * Releases before 0.3 stored the node's files in the data directory itself or, after an import, in
  * `kvorum/`. They stay there. Two anchor files, one with them and one in `member/`,
@@ -22,15 +27,19 @@
  */
 
 import { existsSync, lstatSync, readlinkSync, renameSync, symlinkSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { ServerError } from '../../../include/server.ts';
 import { syncDirectoryNow } from '../../base/sync-directory.ts';
+import { listSegments } from '../../etcd/wal/segments.ts';
 import { makeDirectory, writeFileAtomically } from '../../node/start/directory-files.ts';
 
 const ANCHOR_NAME = 'anchor';
 
 const SNAP_NAME = 'snap';
 const ASIDE_SUFFIX = '.etcd';
+
+/** Where the first takeover puts etcd's WAL, within the directory of that WAL. */
+export const WAL_ASIDE_NAME = 'etcd.wal';
 
 /** The target of the link in the place of etcd's database. Its directory does not exist. */
 const DEAD_END = 'taken-over-by-kvorum/db';
@@ -69,6 +78,11 @@ export function databaseOf(dataDir: string): string {
 /** Returns the default directory of etcd's WAL. */
 export function walDirOf(dataDir: string): string {
   return join(memberDirOf(dataDir), 'wal');
+}
+
+/** Returns where kvorum keeps its own WAL in a `--wal-dir` (node/start/wal-directory.ts). */
+export function ownWalDirOf(walDir: string): string {
+  return join(walDir, 'kvorum-wal');
 }
 
 /** Returns true if a node has run in exactly this directory. */
@@ -116,6 +130,27 @@ function blockDatabase(path: string): string | undefined {
   if (aside !== undefined) renameSync(path, aside);
   if (lstatSync(path, { throwIfNoEntry: false }) === undefined) symlinkSync(DEAD_END, path);
   syncDirectoryNow(dirname(path));
+  return aside;
+}
+
+/**
+ * Moves the segments of etcd's WAL into a subdirectory, because `walDir` may be a mount point.
+ * After a crash, the next call moves the rest.
+ *
+ * @returns where they are now, if this call has moved any
+ * @throws file system errors
+ */
+export function moveWalAside(walDir: string): string | undefined {
+  const draft = join(walDir, 'moving.wal');
+  const segments = listSegments(walDir, -1);
+  if (segments.length === 0 && !existsSync(draft)) return undefined;
+  makeDirectory(draft);
+  for (const path of segments) renameSync(path, join(draft, basename(path)));
+  syncDirectoryNow(draft);
+  let aside = join(walDir, WAL_ASIDE_NAME);
+  for (let count = 2; existsSync(aside); count += 1) aside = join(walDir, `etcd-${count}.wal`);
+  renameSync(draft, aside);
+  syncDirectoryNow(walDir);
   return aside;
 }
 

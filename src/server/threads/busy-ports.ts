@@ -15,7 +15,7 @@ import { type ListenAddress, listen } from '../../gateway/connections/listen.ts'
 import { unixPath } from '../../rpc/connections/unix-path.ts';
 
 /**
- * Checks that the gateway's ports are free. Called before anything is started that would have to be
+ * Checks that ports are free. Called before anything is started that would have to be
  * stopped again, and before a member is added to a cluster.
  *
  * @throws ServerError
