@@ -10,6 +10,8 @@
 const SINCE_VERSION = {
   /** A client does not take the reply to ALARM_LIST as proof that the node has every write. */
   'early-alarm-list': 15,
+  /** An introduction ends with the origin and the durations of the sender's history. */
+  tenure: 15,
 };
 
 /** Something that a protocol version added. */

@@ -18,7 +18,7 @@
  * is empty and a peer has data, it declares itself as rejoining, and takes the same two steps.
  */
 
-import type { ClusterIds, Evidence } from './standing.ts';
+import type { ClusterIds, Evidence, Tenure } from './standing.ts';
 
 /** A random 48-bit number that identifies one data directory, or one cluster. */
 export type Incarnation = number;
@@ -65,4 +65,6 @@ export type Introduction = DirectoryClaim & {
   readonly recorded: Incarnation;
   readonly evidence: Evidence;
   readonly ids: ClusterIds;
+  /** Undefined if either member lacks the feature `tenure`. */
+  readonly tenure?: Tenure | undefined;
 };

@@ -13,11 +13,11 @@
  */
 export const FOUNDING_WAIT_MS = 1_250;
 
-/**
- * Dials that an old peer needs at most to recognize a restored member: under its cluster id, its
- * born id and a successor id. That member waits FOUNDING_WAIT_MS for each.
- */
-export const RESTORED_DIALS_MAX = 3;
+/** Election timeouts without a working majority after which a cluster counts as down. */
+export const DOWN_AFTER_ELECTIONS = 10;
+
+/** The age in milliseconds up to which a restored member lets peers dial it at every start. */
+export const RESTORED_WAIT_AGE_MS = 3_600_000;
 
 /** Milliseconds between checks that the data directory is still at its path. */
 export const DIRECTORY_CHECK_MS = 500;
@@ -102,6 +102,20 @@ export type Evidence = {
   readonly isManual: boolean;
   /** Oldest first. */
   readonly ancestors: readonly Ancestor[];
+};
+
+/** How a history can begin. The positions are used on the wire, and the names in a file. */
+export const ORIGINS = ['bootstrapped', 'forced', 'restored', 'auto-restored'] as const;
+/** One of ORIGINS. */
+export type Origin = (typeof ORIGINS)[number];
+
+/** How the sender's history began, and for how long it has worked. */
+export type Tenure = {
+  readonly origin: Origin;
+  /** Milliseconds for which the cluster has worked without being down, or 0 if it is down. */
+  readonly workedMs: number;
+  /** Milliseconds that have certainly passed since the history began. */
+  readonly ageMs: number;
 };
 
 /** The ids of the sender's cluster. */

@@ -9,7 +9,7 @@ import * as rpc from '../../include/rpc.ts';
 import { INTERNAL_COMMANDS } from '../../src/rpc/codecs/command.ts';
 import { REDIRECT } from '../../src/rpc/codecs/connection.ts';
 import type { Codec } from '../../src/rpc/codecs/fields.ts';
-import { CLUSTER_IDS, EVIDENCE, INTRODUCTION } from '../../src/rpc/codecs/introduction.ts';
+import { CLUSTER_IDS, EVIDENCE, INTRODUCTION, TENURE } from '../../src/rpc/codecs/introduction.ts';
 import { REPORTS } from '../../src/rpc/codecs/report.ts';
 import { REQUEST_TYPES, REQUESTS } from '../../src/rpc/codecs/request-table.ts';
 import { SNAPSHOT_BEGIN, SNAPSHOT_TOTALS } from '../../src/rpc/codecs/snapshot.ts';
@@ -48,6 +48,7 @@ function fieldTables(): Map<string, string> {
   add('INTRODUCE', INTRODUCTION);
   add('INTRODUCE evidence', EVIDENCE);
   add('INTRODUCE cluster ids', CLUSTER_IDS);
+  add('INTRODUCE tenure', TENURE);
   add('SNAPSHOT_BEGIN', SNAPSHOT_BEGIN);
   add('SNAPSHOT_END', SNAPSHOT_TOTALS);
   return tables;

@@ -7,9 +7,9 @@ import { formatPoint } from '../backup/restore/point.ts';
 import { type ShellWord, shellLine } from '../base/shell-word.ts';
 import { parseMemberUrl, servingAddressOf, shownUrls } from '../model/member-urls.ts';
 import { parseNodesConf } from '../node/peers/nodes-conf.ts';
+import { MEMBER_FILES } from '../node/start/directory-table.ts';
 import { OWNER_NAME, PAIRING_NAME } from '../node/start/wal-pairing.ts';
 import { describeOutgrown } from '../server/bootstrap/outdated-list.ts';
-import { MEMBER_FILES } from '../server/bootstrap/replica-state.ts';
 import { type Caller, clusterText, endpointOf, type Home, type Source } from './facts.ts';
 import { isLearner } from './seats.ts';
 

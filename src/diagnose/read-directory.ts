@@ -1,11 +1,11 @@
 /** Reads a data directory of any layout and release, with the set-aside copies inside it. */
 
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { type Ancestor, type Conflict, NO_INCARNATION } from '../../include/node.ts';
 import { isDirectoryLocked } from '../node/disk/directory-lock.ts';
 import type { OwnIncarnation } from '../node/standing/own-incarnation.ts';
-import { hasFiles } from '../node/start/directory-files.ts';
+import { hasFiles, smallFilesOf } from '../node/start/directory-files.ts';
 import { leavesEmpty } from '../node/start/empty-directory.ts';
 import {
   hasIncarnationsFormat,
@@ -19,7 +19,7 @@ import {
   isAutoRestored,
   readAncestorsFile,
   readConflictFile,
-  TIMELINE_NAME,
+  readSyncedFile,
 } from '../node/start/standing-files.ts';
 import { checkWalLink, checkWalReadable, linkedWalDir } from '../node/start/wal-directory.ts';
 import { PAIRING_NAME } from '../node/start/wal-pairing.ts';
@@ -158,19 +158,20 @@ async function readNodeDir(nodeDir: string, blank: Source): Promise<Source> {
   }
   const isInUse = await isDirectoryLocked(nodeDir);
   const isReturnedCopy = !isInUse && startsAsReturnedCopy(nodeDir, blank);
-  const directory = { isReturnedCopy, holdsIncarnations: hasIncarnationsFormat(nodeDir) };
+  const small = smallFilesOf(nodeDir);
+  const holdsIncarnations = hasIncarnationsFormat(nodeDir);
+  const directory = { isReturnedCopy, holdsIncarnations, syncedIndex: readSyncedFile(small) };
   const state = await readState(nodeDir, identity, isInUse, directory);
   if (isInUse && state.walFault + state.storeFault !== '') {
     throw new Error('its member is changing it: query that member with --endpoints, or stop it');
   }
-  const timelineFile = join(nodeDir, TIMELINE_NAME);
   const files = {
     identity,
     own: isReturnedCopy ? REPLACEMENT : readIncarnationFile(nodeDir)?.own,
-    conflict: readConflictFile(nodeDir),
-    ancestors: readAncestorsFile(nodeDir),
-    timeline: existsSync(timelineFile) ? readFileSync(timelineFile, 'utf8') : '',
-    isAutoRestored: isAutoRestored(nodeDir),
+    conflict: readConflictFile(small),
+    ancestors: readAncestorsFile(small),
+    timeline: small.read('timeline') ?? '',
+    isAutoRestored: isAutoRestored(small),
   };
   return { ...blank, ...state, ...describeFiles(files), isInUse };
 }

@@ -15,10 +15,11 @@ import { openStore } from '../kvstore/store.ts';
 import type { Disk } from '../node/disk/disk.ts';
 import { createConfigurations, latestConfiguration } from '../node/raft/configurations.ts';
 import { isStoreBlank } from '../node/standing/client-data.ts';
+import { isLostLog } from '../node/start/incarnation.ts';
 import { holdsEntry } from '../node/start/reconcile.ts';
 import { checkStart, checkTermUsable, type DirectoryFacts } from '../node/start/start-checks.ts';
 import { inspectLog } from '../node/wal/inspect.ts';
-import type { Recovered } from '../node/wal/recover.ts';
+import type { ExpectedLog, Recovered } from '../node/wal/recover.ts';
 import type { LogOwner } from '../node/wal/segment-header.ts';
 import { historyText, type Source } from './facts.ts';
 
@@ -41,6 +42,9 @@ export type StoredState = Pick<
   | 'startFault'
 >;
 
+/** What a directory's small files say about its WAL and its store. */
+type SmallFacts = DirectoryFacts & { readonly syncedIndex: number };
+
 /** A part of a directory, or why it cannot be used. */
 type Part<T> = { readonly value?: T; readonly fault: string };
 
@@ -54,7 +58,7 @@ export async function readState(
   nodeDir: string,
   owner: LogOwner,
   isInUse: boolean,
-  directory: DirectoryFacts,
+  directory: SmallFacts,
 ): Promise<StoredState> {
   let file: ReadOnlyStore | undefined;
   try {
@@ -83,10 +87,10 @@ export function stateOf(
   nodeDir: string,
   owner: LogOwner,
   disk?: Disk,
-  directory: DirectoryFacts = { holdsIncarnations: false, isReturnedCopy: false },
+  directory: SmallFacts = { holdsIncarnations: false, isReturnedCopy: false, syncedIndex: 0 },
 ): StoredState {
   const applied = store.value?.applied() ?? NOTHING_APPLIED;
-  const log = readLog(nodeDir, owner, applied, disk);
+  const log = readLog(nodeDir, { ...owner, syncedIndex: directory.syncedIndex }, applied, disk);
   // Only a returned copy's check reads the list, and kvorum etcd passes none either once the
   // directory has an identity (findIdentity). The checks precede the replay, as in a start.
   const start = { id: owner.nodeId, dataDir: nodeDir, cluster: { nodes: [] } };
@@ -109,7 +113,7 @@ function describeFault({ message, remedy }: NodeFault, nodeDir: string): string 
 
 function readLog(
   nodeDir: string,
-  owner: LogOwner,
+  owner: ExpectedLog,
   applied: SnapshotMeta,
   disk?: Disk,
 ): Part<Recovered> {
@@ -117,7 +121,7 @@ function readLog(
     const value = inspectLog(join(nodeDir, 'wal'), owner, applied, disk);
     return value === undefined ? { fault: 'the WAL is missing' } : { value, fault: '' };
   } catch (cause) {
-    if (!(cause instanceof NodeFault) || cause.kind !== FaultKind.LogCorrupt) throw cause;
+    if (!isLostLog(cause)) throw cause;
     return { fault: describeFault(cause, nodeDir) };
   }
 }

@@ -1,12 +1,13 @@
 /** Decides what a member waits for before it founds a history (docs/internals/recovery.md). */
 
-import { FOUNDING_WAIT_MS, RESTORED_DIALS_MAX } from '../../include/node.ts';
+import { FOUNDING_WAIT_MS, RESTORED_WAIT_AGE_MS } from '../../include/node.ts';
 import { isAlone, isMember } from '../model/configuration.ts';
 import type { NodeOptions } from './options.ts';
 import type { Founding } from './peers/first-election.ts';
 import { shareHost } from './peers/roster.ts';
 import { lastIndex, type Raft } from './raft/raft.ts';
-import type { IncarnationStorage } from './standing/own-incarnation.ts';
+import { isRestored } from './standing/origin.ts';
+import type { HistoryRecord } from './standing/own-incarnation.ts';
 
 const START_ALL = "start every listed member, and check that this member's volume is mounted";
 const EMPTY_REMEDY =
@@ -20,21 +21,19 @@ const RESTORED_REMEDY =
 export async function planFounding(
   options: NodeOptions,
   raft: Raft,
-  directory: Pick<IncarnationStorage, 'isManual' | 'isAutoRestored'>,
+  { origin, ageMs }: HistoryRecord,
 ): Promise<Founding | undefined> {
   const { configuration } = raft;
-  const isManual = directory.isManual();
   const isEmpty = lastIndex(raft) === 0 && isMember(configuration, raft.id);
-  const isJustRestored =
-    (directory.isAutoRestored() || isManual) && configuration.incarnations === undefined;
+  // Not only at its first start, which may have been a trial at another address.
+  const isLatelyRestored =
+    isRestored(origin) && lastIndex(raft) > 0 && ageMs < RESTORED_WAIT_AGE_MS;
   // A force flag that has stayed set forces nothing once other members have joined.
   const isForced = options.forcesNewCluster === true && isAlone(configuration, raft.id);
-  const isFounding = isEmpty || isJustRestored || isForced;
-  if (!isFounding) return undefined;
-  const dialMs = options.isStandalone ? 0 : (options.foundingWaitMs ?? FOUNDING_WAIT_MS);
-  const waitMs = isJustRestored && isManual ? RESTORED_DIALS_MAX * dialMs : dialMs;
+  if (!isEmpty && !isLatelyRestored && !isForced) return undefined;
+  const waitMs = options.isStandalone ? 0 : (options.foundingWaitMs ?? FOUNDING_WAIT_MS);
   if (raft.claim?.isRejoining === true) return { waitMs };
-  const isAutomatic = isJustRestored && !isManual;
+  const isAutomatic = origin === 'auto-restored' && configuration.incarnations === undefined;
   if (!isEmpty) return { waitMs, silenceRemedy: isAutomatic ? RESTORED_REMEDY : undefined };
   const members = configuration.roster?.members ?? options.cluster.nodes;
   // Members on one host boot and lose their disks together, and are mostly started by hand.

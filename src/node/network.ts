@@ -191,7 +191,8 @@ export class Network {
         if (link?.isOnline) link.wake();
         return link?.isOnline ?? false;
       },
-      haveAllBeenTried: () => [...this.#peers.values()].every(({ link }) => link.wasTried),
+      haveAllBeenTried: (except) =>
+        this.#peers.values().every(({ id, link }) => id === except || link.wasTried),
       sendSnapshot: (to, onDone) => void this.#sendSnapshot(to, onDone),
     };
   }
@@ -471,6 +472,8 @@ export class Network {
         checkRestored(introduction);
         guard().compareHistories(id, introduction, ...contact);
       },
+      isBeginning: () => this.#member!.cluster.firstElection.isBeginning,
+      receiveStranger: (...caller) => guard().noteCaller(...caller),
     };
   }
 

@@ -50,6 +50,7 @@ import { nodeOf } from './peers/nodes-conf.ts';
 import { recordOf, rosterOfNodes } from './peers/roster.ts';
 import { createRaft, type Raft } from './raft/raft.ts';
 import { type Node, type StartRun, type StopOptions, startRestartable } from './restarts.ts';
+import { historyRecordOf } from './standing/origin.ts';
 import { openDataDirectory } from './start/data-directory.ts';
 import { readLeaseOptions } from './start/read-lease-options.ts';
 import { reportStart } from './start/report-start.ts';
@@ -95,7 +96,7 @@ async function startRun(
   const discard = (reason: string): Promise<void> =>
     stop({ handsOver: false }, () => setAside(options, machine, directory, reason));
   const raft = createCore(options, storage, machine.random);
-  const founding = await planFounding(options, raft, directory);
+  const founding = await planFounding(options, raft, historyRecordOf(directory));
   const place = listenAddressOf(options, raft.configuration);
   const network = createNetwork(options, machine, storage, place);
   const runtime = machine.measureRuntime();

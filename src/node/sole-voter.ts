@@ -4,7 +4,7 @@
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { FOUNDING_WAIT_MS, NO_NODE, RESTORED_DIALS_MAX, TICK_MS } from '../../include/node.ts';
+import { FOUNDING_WAIT_MS, NO_NODE, TICK_MS } from '../../include/node.ts';
 import { isAlone } from '../model/configuration.ts';
 import type { MemberLoop } from './member/options.ts';
 import { isSoleVoter } from './raft/incarnations.ts';
@@ -12,7 +12,7 @@ import { lastIndex } from './raft/raft.ts';
 import type { Standing } from './standing/standing.ts';
 
 /** Polls after which the ports open anyway, so that health checks can report a stalled disk. */
-const POLLS_MAX = ((RESTORED_DIALS_MAX + 1) * FOUNDING_WAIT_MS) / TICK_MS;
+const POLLS_MAX = (4 * FOUNDING_WAIT_MS) / TICK_MS;
 
 /**
  * Resolves when a sole voter has founded or forced its cluster and has applied its log, or a peer

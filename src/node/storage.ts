@@ -122,6 +122,7 @@ function openOrReplaceWal(
     directory: directory.walPath,
     mayCreate: directory.isNew,
     applied: store.applied(),
+    syncedIndex: directory.syncedIndex(),
     readBytesMin: logKept.bytesMax * LOG_START_READ_SHARE,
     initial: { index: 0, term: 0, configuration: firstConfiguration(cluster.nodes) },
     randomBelow: random.below,

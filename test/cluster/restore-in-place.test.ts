@@ -1,9 +1,8 @@
 /** A restore at the address of a member, while other old machines still have their data. */
 
-import { rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { ConflictKind } from '../../include/node.ts';
 import { ServerExitCode } from '../../include/server.ts';
 import { ALL, type Operator, startOperated } from '../support/cluster/operator.ts';
 
@@ -47,17 +46,53 @@ for (const [name, id, host] of [
   });
 }
 
-t.test('a member that is restored beside a working majority stops', async (t) => {
+/** Saves the file of an unrelated cluster as `saved`. */
+async function saveUnrelated(t, operator: Operator): Promise<void> {
+  const other = await startOperated(t);
+  await other.save('saved');
+  copyFileSync(join(other.cluster.directory, 'saved'), join(operator.cluster.directory, 'saved'));
+}
+
+for (const source of ['its own', "another cluster's", 'no']) {
+  t.test(
+    `a member with ${source} file waits beside a working majority, until that is gone`,
+    async (t) => {
+      const operator = await startOperated(t);
+      const { cluster } = operator;
+      if (source === "another cluster's") await saveUnrelated(t, operator);
+      else await operator.save('saved');
+      const start = await restoreAlone(operator, 2);
+      if (source === 'no') rmSync(operator.directory(2), { recursive: true });
+      await operator.put('later', [0, 1]);
+
+      await cluster.startWith(2, start);
+      await cluster.node(2).logged('not founding a new cluster');
+      t.match(cluster.node(2).output, /another cluster has a working majority, whose node [01] /);
+      await operator.checkRefuses(2);
+      await operator.put('afterwards', [0, 1]);
+
+      await operator.kill(0, 1);
+      await operator.put('alone', [2]);
+    },
+  );
+}
+
+t.test('a restore that was tried at another address does not stop the majority', async (t) => {
   const operator = await startOperated(t);
+  const { cluster } = operator;
   await operator.save('saved');
   const start = await restoreAlone(operator, 2);
+  const { id: spare } = await cluster.choosePlace();
+  const elsewhere = `--listen=${cluster.endpoints[spare]}`;
+  await cluster.startWith(spare, [...start, elsewhere]);
+  await operator.put('trial', [spare]);
+  await operator.kill(spare);
   await operator.put('later', [0, 1]);
 
-  await operator.cluster.startWith(2, start);
-  const { conflict } = await operator.untilStanding(2, ({ conflict }) => conflict);
-  t.equal(conflict?.kind, ConflictKind.Rival);
+  await cluster.startWith(2, start);
+  await cluster.node(2).logged('not founding a new cluster');
   await operator.checkRefuses(2);
-  await operator.put('afterwards', [0, 1]);
+  t.equal(await operator.get(0), 'later');
 });
 
 t.test('members that are restored one by one replace their cluster', async (t) => {

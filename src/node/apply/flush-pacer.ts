@@ -58,6 +58,7 @@ export type FlushPacerOptions = {
   readonly metrics: Pick<NodeMetrics, 'flushes' | 'commits'>;
   /** Replaces both FLUSH_BUDGET_BYTES_MIN and FLUSH_BUDGET_BYTES_START. */
   readonly flushBudgetBytesMin?: number | undefined;
+  readonly onFlushed: () => void;
   readonly schedulePump: () => void;
   readonly onFatal: (cause: unknown) => void;
 };
@@ -89,7 +90,7 @@ export class FlushPacer {
 
   /** Starts a flush if one is due. Call it in every pump. */
   run(): void {
-    const { store, clock, interval, metrics, schedulePump, onFatal } = this.#options;
+    const { store, clock, interval, metrics, onFlushed, schedulePump, onFatal } = this.#options;
     const beganMs = clock.nowMs();
     const sizeBytes = store.unflushedBytes();
     const flushing = store.flushIfDue(beganMs, this.#dueBytes, interval.dueMs(beganMs));
@@ -107,6 +108,7 @@ export class FlushPacer {
       this.#setBudget(speedUp < GROWTH_MAX ? sizeBytes * speedUp : grownBytes);
       metrics.flushes.observe(tookMs / 1_000);
       metrics.commits.observe(store.lastCommitMs() / 1_000);
+      onFlushed();
       schedulePump();
     }, onFatal);
   }

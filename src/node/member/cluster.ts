@@ -13,6 +13,7 @@ import { ForeignNodes } from '../standing/foreign-nodes.ts';
 import { IncarnationGuard } from '../standing/incarnation-guard.ts';
 import { MismatchRecord } from '../standing/mismatch-record.ts';
 import { Standing } from '../standing/standing.ts';
+import { TenureClock } from '../standing/tenure.ts';
 import { createWaits, type Waits } from '../standing/waits.ts';
 import type { MemberLoop } from './options.ts';
 
@@ -24,6 +25,7 @@ export type Cluster = {
   readonly learnerLag: LearnerLag;
   readonly firstElection: FirstElection;
   readonly standing: Standing;
+  readonly tenure: TenureClock;
   readonly mismatch: MismatchRecord;
   readonly foreignNodes: ForeignNodes;
   readonly incarnationGuard: IncarnationGuard;
@@ -73,12 +75,15 @@ export function createCluster(
     createsRoot,
     onFatal,
   });
+  const tenure = new TenureClock({ raft, transport, directory, clock });
   const foreignNodes = new ForeignNodes(clock, log);
   const incarnationGuard = new IncarnationGuard({
     ...common,
     clusterId: options.clusterId,
     directory,
     standing,
+    tenure,
+    firstElection,
     foreignNodes,
     random,
     onDiscard,
@@ -99,5 +104,6 @@ export function createCluster(
   });
   const waits = createWaits({ ...common, standing, firstElection, fitness: health.fitness });
   const leadership = { membership, transfers, priority, learnerLag, firstElection };
-  return { ...leadership, standing, mismatch, foreignNodes, incarnationGuard, admission, waits };
+  const recovery = { standing, tenure, mismatch, foreignNodes, incarnationGuard, admission, waits };
+  return { ...leadership, ...recovery };
 }

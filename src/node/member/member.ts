@@ -512,7 +512,7 @@ export class Member implements MemberLoop {
       if (event.kind === 'configuration') cluster.membership.updatePeers();
       if (event.kind !== 'leader') continue;
       cluster.admission.schedule();
-      if (this.raft.isAwaitingPeers) cluster.firstElection.trigger();
+      if (event.leader !== NO_NODE) cluster.firstElection.noteLeader();
     }
   }
 
@@ -596,6 +596,7 @@ export class Member implements MemberLoop {
     if (this.raft.isAwaitingPeers) cluster.firstElection.trigger();
     writes.proposer.tick();
     cluster.standing.tick(nowMs);
+    cluster.tenure.tick(nowMs, cluster.firstElection.majority !== undefined);
     cluster.incarnationGuard.tick();
     cluster.admission.schedule();
   }

@@ -82,6 +82,7 @@ export function createWritePath(
     pressure,
     metrics,
     flushBudgetBytesMin,
+    onFlushed: () => options.directory.noteSynced(options.wal.syncedIndex),
     schedulePump,
     onFatal,
   });

@@ -4,17 +4,20 @@
  * election starts once a majority is reachable, so that a new cluster does not wait out a timeout.
  *
  * A member that is about to bootstrap a cluster may also wait without a time limit: for a listed
- * member that has not answered, or because of its backup target. A leader ends every wait.
+ * member that has not answered, because of its backup target, or because the working majority of
+ * another cluster dials it. A leader ends every wait.
  */
 
 import type { Log } from '../../../include/log.ts';
 import {
   type Explanation,
+  FOUNDING_WAIT_MS,
   type FoundingObstacle,
   NO_NODE,
   type NodeId,
   type PeerStatus,
 } from '../../../include/node.ts';
+import { assert } from '../../base/assert.ts';
 import type { Clock, Timer } from '../../base/clock.ts';
 import { majorityOf } from '../raft/quorum.ts';
 import * as core from '../raft/raft.ts';
@@ -22,6 +25,13 @@ import type { Transport } from './transport.ts';
 
 /** Milliseconds between two attempts to read a backup target. */
 const RECHECK_MS = 1_000;
+
+/** Milliseconds without a call after which another cluster's majority counts as gone. */
+const MAJORITY_GONE_MS = 3 * FOUNDING_WAIT_MS;
+
+const MAJORITY_REMEDY =
+  'if this member belongs to that cluster, stop it, move its data directory away and start it ' +
+  'with its usual flags. Otherwise stop that cluster, or remove this address from its members';
 
 /** What a member that is about to found a history waits for. */
 export type Founding = {
@@ -39,7 +49,7 @@ export type Founding = {
 export type FirstElectionOptions = {
   readonly raft: core.Raft;
   readonly transport: Pick<Transport, 'peers' | 'haveAllBeenTried'>;
-  readonly clock: Pick<Clock, 'after'>;
+  readonly clock: Pick<Clock, 'after' | 'nowMs'>;
   readonly log: Log;
   /** Undefined if the member has a history, and so does not wait. */
   readonly founding?: Founding | undefined;
@@ -58,6 +68,9 @@ export class FirstElection {
   #waitTimer: Timer | undefined;
   #recheckTimer: Timer | undefined;
   #loggedReason: string | undefined;
+  /** The other cluster that holds this member back, and when one of its members last dialled. */
+  #majority: { readonly reason: string; readonly calledMs: number } | undefined;
+  #hasHadLeader = false;
   #hasTriggered = false;
   #isStopped = false;
 
@@ -71,6 +84,33 @@ export class FirstElection {
   /** Why the backup target keeps this member from bootstrapping a cluster, if it does. */
   get obstacle(): FoundingObstacle | undefined {
     return this.#obstacle;
+  }
+
+  /** Whether the member had to wait at its start, and has had no leader since. */
+  get isBeginning(): boolean {
+    const { raft, founding } = this.#options;
+    return founding !== undefined && !this.#hasHadLeader && raft.leader === NO_NODE;
+  }
+
+  /** Names the working majority of another cluster that holds this member back, if any. */
+  get majority(): Explanation | undefined {
+    if (this.#majority === undefined || !this.isBeginning) return undefined;
+    const { reason, calledMs } = this.#majority;
+    const isGone = this.#options.clock.nowMs() - calledMs > MAJORITY_GONE_MS;
+    return isGone ? undefined : { reason, remedy: MAJORITY_REMEDY };
+  }
+
+  /** Makes a member that is beginning wait, because a member of a working majority has dialled. */
+  holdBack(peer: NodeId, address: string): void {
+    const { raft, clock } = this.#options;
+    assert(this.isBeginning, 'a member that has had a leader is not held back', peer);
+    // The first caller stays in the text, so that the log has one line for the whole majority.
+    const reason =
+      this.majority?.reason ??
+      `no leader: another cluster has a working majority, whose node ${peer} (${address}) dials ` +
+        'this member as one of its own';
+    this.#majority = { reason, calledMs: clock.nowMs() };
+    core.awaitPeers(raft, true);
   }
 
   /** Names the members that must still answer before this one bootstraps a cluster, if any. */
@@ -104,7 +144,13 @@ export class FirstElection {
     this.#recheckTimer?.cancel();
   }
 
-  /** Triggers the election if it is due. Call it when a peer comes online, or a leader appears. */
+  /** Ends every wait. Call it when a leader appears. */
+  noteLeader(): void {
+    this.#hasHadLeader = true;
+    if (this.#options.raft.isAwaitingPeers) this.trigger();
+  }
+
+  /** Triggers the election if it is due. Call it when a peer comes online. */
   trigger(): void {
     const { raft, transport } = this.#options;
     if (raft.isAwaitingPeers && (raft.leader !== NO_NODE || this.#mayFound()))
@@ -125,7 +171,7 @@ export class FirstElection {
   #mayFound(): boolean {
     const { transport, log } = this.#options;
     const hasHeardAll = this.#hasWaited && transport.haveAllBeenTried();
-    const cause = this.#obstacle ?? (hasHeardAll ? this.silence : undefined);
+    const cause = this.#obstacle ?? this.majority ?? (hasHeardAll ? this.silence : undefined);
     if (cause === undefined) return hasHeardAll;
     const { reason, remedy } = cause;
     if (reason !== this.#loggedReason) log.warn('not founding a new cluster', { reason, remedy });

@@ -46,8 +46,8 @@ export type Transport = {
   readonly disconnect: (isChosen: (id: NodeId) => boolean, error: KvorumError) => void;
   /** Returns whether a peer is online, and pings it so that a dead connection is noticed. */
   readonly probe: (id: NodeId) => boolean;
-  /** Returns whether every peer has answered or failed to answer at least once. */
-  readonly haveAllBeenTried: () => boolean;
+  /** Returns whether every other peer has answered or failed to answer at least once. */
+  readonly haveAllBeenTried: (except?: NodeId) => boolean;
   /** Starts to stream the whole state to a peer; `onDone` is called once. */
   readonly sendSnapshot: (to: NodeId, onDone: OnSnapshotDone) => void;
 };

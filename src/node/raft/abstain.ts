@@ -22,12 +22,16 @@ import type { Raft } from './state.ts';
  */
 export function setCampaignDisabled(raft: Raft, isAbstaining: boolean): void {
   raft.isAbstaining = isAbstaining;
-  const isCampaigning = raft.role === Role.PreCandidate || raft.role === Role.Candidate;
-  if (isAbstaining && isCampaigning)
-    becomeFollower(raft, raft.term, NO_NODE, 'it is unfit to lead');
+  if (isAbstaining) endCampaign(raft, 'it is unfit to lead');
 }
 
 /** Sets whether a member still waits for its peers before it first campaigns or votes. */
 export function awaitPeers(raft: Raft, isAwaiting: boolean): void {
   raft.isAwaitingPeers = isAwaiting;
+  if (isAwaiting) endCampaign(raft, 'it waits for its peers');
+}
+
+function endCampaign(raft: Raft, reason: string): void {
+  const isCampaigning = raft.role === Role.PreCandidate || raft.role === Role.Candidate;
+  if (isCampaigning) becomeFollower(raft, raft.term, NO_NODE, reason);
 }

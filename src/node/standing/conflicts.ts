@@ -4,9 +4,13 @@
  * in include/standing.ts). docs/concepts/glossary.md defines history, force and successor.
  */
 
-import { type Conflict, ConflictKind, type NodeId } from '../../../include/node.ts';
+import {
+  type Conflict,
+  ConflictKind,
+  type Introduction,
+  type NodeId,
+} from '../../../include/node.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
-import type { Side } from './verdict.ts';
 
 /** What an operator should do about any conflict. */
 export const CONFLICT_REMEDY =
@@ -30,7 +34,7 @@ export function describeConflict({ kind, peer }: Pick<Conflict, 'kind' | 'peer'>
  * Returns a clause to append to the text for Superseded. It names the entries that this member has
  * committed after the point from which the successor began, and is empty if there are none.
  */
-export function describeSuccession(own: Side, successor: Side): string {
+export function describeSuccession(own: Introduction, successor: Introduction): string {
   const { commitIndex } = own.evidence;
   // `own.cluster` is this member's history number. The fork is where the successor left it.
   const fork = successor.evidence.ancestors.findLast(({ history }) => history === own.cluster);

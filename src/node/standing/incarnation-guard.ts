@@ -38,7 +38,6 @@ import { foreignError, stoppedError } from './conflicts.ts';
 import { committedConfiguration } from './evidence.ts';
 import {
   areForeign,
-  areOfDifferentClusters,
   arePositionsComparable,
   introductionTo,
   isUnusedRestore,
@@ -53,6 +52,8 @@ import {
   type OwnIncarnation,
 } from './own-incarnation.ts';
 import { hasBypassedChange, Position, positionOf } from './positions.ts';
+import type { TenureClock } from './tenure.ts';
+import { areOfDifferentClusters, mustWaitFor } from './verdict.ts';
 import { WAITS } from './waits.ts';
 
 /** Election timeouts without a leader after which a member that is not admitted logs why. */
@@ -66,6 +67,7 @@ export type IncarnationGuardOptions = Omit<MeetingHost, 'stop'> & {
   readonly clusterId: bigint;
   readonly store: Pick<Store, 'clusterVersion'>;
   readonly transport: Transport;
+  readonly tenure: Pick<TenureClock, 'current' | 'learn'>;
   readonly directory: IncarnationStorage & { readonly path: string };
   readonly random: Random;
   readonly log: Log;
@@ -141,7 +143,18 @@ export class IncarnationGuard {
   introduce(peer: NodeId): Introduction {
     const { raft, standing, clusterId } = this.#options;
     const ids = { clusterId, bornId: standing.bornId };
-    return introductionTo(peer, raft, this.#own, { evidence: standing.evidenceFor(peer), ids });
+    const evidence = standing.evidenceFor(peer);
+    const { current } = this.#options.tenure;
+    const tenure = evidence.isStopped ? { ...current, workedMs: 0 } : current;
+    return introductionTo(peer, raft, this.#own, { evidence, ids, tenure });
+  }
+
+  /** Holds this member back if a node of another cluster has dialled it, and that cluster works. */
+  noteCaller(peer: NodeId, theirs: Introduction, address: string): void {
+    const { firstElection } = this.#options;
+    if (firstElection.isBeginning && mustWaitFor(this.introduce(peer), theirs)) {
+      firstElection.holdBack(peer, address);
+    }
   }
 
   /**
@@ -167,6 +180,7 @@ export class IncarnationGuard {
     // it would readmit itself and serve reads from its empty store.
     const isFounding = isReplacement && isSole && raft.term > 0;
     if (isFounding || areForeign(own, theirs)) {
+      if (!isDialled) this.noteCaller(peer, theirs, address);
       meetForeignNode(this.#host, own, theirs, { peer, isDialled, address, isInPlace: true });
       throw foreignError(peer, raft.id);
     }
@@ -190,7 +204,7 @@ export class IncarnationGuard {
       // The peer that dialled has this member's earlier introduction, and would count its vote.
       if (!isDialled) throw error;
     }
-    if (shareHistory(own, theirs)) this.#learnOrigin(theirs);
+    if (shareHistory(own, theirs)) this.#learnFrom(theirs);
     this.#checkPosition(peer, own, theirs);
     if (standing.conflict !== undefined) throw stoppedError(raft.id);
     if (theirs.evidence.isStopped) throw stoppedError(peer);
@@ -223,6 +237,7 @@ export class IncarnationGuard {
     const contact = { peer, isDialled, address, ...findings, isInPlace };
     if (isDialled && isUnusedRestore(own, theirs)) this.#unusedRestores.add(peer);
     else if (isDialled) this.#unusedRestores.delete(peer);
+    if (!isDialled && !shareHistory(own, theirs)) this.noteCaller(peer, theirs, address);
     if (areForeign(own, theirs) || isMistakenRestore(this.#host, own, theirs))
       meetForeignNode(this.#host, own, theirs, contact);
     else if (!wasRemoved(raft.configuration, peer)) this.#checkPosition(peer, own, theirs);
@@ -286,8 +301,9 @@ export class IncarnationGuard {
     return this.#options.standing.own;
   }
 
-  #learnOrigin({ evidence, ids }: Introduction): void {
-    this.#options.standing.learnOrigin(evidence.ancestors, ids.bornId);
+  #learnFrom(peer: Introduction): void {
+    this.#options.tenure.learn(peer);
+    this.#options.standing.learnBornId(peer.ids.bornId);
   }
 
   /** @throws KvorumError MemberRemoved if either side has committed the other's removal */
@@ -459,7 +475,7 @@ export class IncarnationGuard {
     if (this.#history === NO_INCARNATION) this.#save({ ...this.#own, isUpgraded: true });
     for (const [peer, known] of this.#peers) {
       const own = this.introduce(peer);
-      if (shareHistory(own, known)) this.#learnOrigin(known);
+      if (shareHistory(own, known)) this.#learnFrom(known);
       if (!areForeign(own, known)) continue;
       transport.disconnect((id) => id === peer, foreignError(peer, raft.id));
     }

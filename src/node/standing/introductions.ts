@@ -15,14 +15,14 @@ import { type Introduction, NO_INCARNATION, type NodeId } from '../../../include
 import * as core from '../raft/raft.ts';
 import { settledConfiguration } from './evidence.ts';
 import type { OwnIncarnation } from './own-incarnation.ts';
-import { descendsFrom } from './verdict.ts';
+import { areOfDifferentClusters, descendsFrom } from './verdict.ts';
 
 /** Returns this member's introduction to a peer. */
 export function introductionTo(
   peer: NodeId,
   raft: core.Raft,
   own: OwnIncarnation,
-  { evidence, ids }: Pick<Introduction, 'evidence' | 'ids'>,
+  parts: Pick<Introduction, 'evidence' | 'ids' | 'tenure'>,
 ): Introduction {
   const settled = settledConfiguration(raft);
   return {
@@ -31,8 +31,7 @@ export function introductionTo(
     cluster: settled.incarnations?.cluster ?? NO_INCARNATION,
     isUpgraded: (settled.incarnations ?? own).isUpgraded,
     recorded: core.incarnationRecord(settled, peer)?.incarnation ?? NO_INCARNATION,
-    evidence,
-    ids,
+    ...parts,
   };
 }
 
@@ -49,15 +48,6 @@ export function areForeign(a: Introduction, b: Introduction): boolean {
   if (mayBeRenumbered && (hasRecorded(a, b) || hasRecorded(b, a))) return false;
   if (a.cluster !== NO_INCARNATION && b.cluster !== NO_INCARNATION) return a.cluster !== b.cluster;
   return predates(a, b) || predates(b, a);
-}
-
-/**
- * Returns whether two members have different cluster ids. They get as far as an introduction only
- * if one has dialled under its born id (ClusterIds in include/standing.ts). A force keeps the
- * cluster id, so this function misses it, and areForeign detects it.
- */
-export function areOfDifferentClusters(a: Introduction, b: Introduction): boolean {
-  return a.ids.clusterId !== b.ids.clusterId;
 }
 
 /**

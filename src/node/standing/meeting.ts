@@ -14,22 +14,23 @@ import {
 } from '../../../include/node.ts';
 import { assert } from '../../base/assert.ts';
 import type { Findings } from '../../rpc/connections/handshake.ts';
+import type { FirstElection } from '../peers/first-election.ts';
 import type { Transport } from '../peers/transport.ts';
 import { isMajorityIn } from '../raft/quorum.ts';
 import * as core from '../raft/raft.ts';
 import { describeConflict, describeSuccession } from './conflicts.ts';
-import { reachesMajority } from './evidence.ts';
 import type { ForeignNodes } from './foreign-nodes.ts';
-import { areOfDifferentClusters } from './introductions.ts';
+import { tenureOf } from './origin.ts';
 import type { Standing } from './standing.ts';
-import { descendsFrom, judgeRival, Verdict } from './verdict.ts';
+import { areOfDifferentClusters, judgeRival, type Meeting, Verdict } from './verdict.ts';
 
 /** What a meeting needs from its member. */
 export type MeetingHost = {
   readonly raft: core.Raft;
   readonly standing: Standing;
   readonly foreignNodes: ForeignNodes;
-  readonly transport: Pick<Transport, 'peers'>;
+  readonly transport: Pick<Transport, 'haveAllBeenTried'>;
+  readonly firstElection: Pick<FirstElection, 'isBeginning' | 'holdBack'>;
   /** Moves the log and the store aside, and restarts the node, under `clusterId` if given. */
   readonly onDiscard: (reason: string, clusterId?: bigint) => void;
   /** Ends the node: it was removed, or its history was superseded for the given reason. */
@@ -51,10 +52,10 @@ export function meetForeignNode(
   host: MeetingHost,
   own: Introduction,
   theirs: Introduction,
-  { peer, isDialled, address, isInPlace = false, isListedUnderOtherId = false }: Contact,
+  contact: Contact,
 ): void {
   const { raft, foreignNodes } = host;
-  const { configuration } = raft;
+  const { peer, isDialled, address } = contact;
   // Any copy can dial in under a member's id. Only the address shows that it replaced that member.
   // A blank node does not count, so that a history without writes cannot stop one that has them.
   const occupiesMember = isDialled && !theirs.evidence.isBlank;
@@ -62,49 +63,44 @@ export function meetForeignNode(
   // here. That counts only if several nodes of a working majority do so (foreign-nodes.ts).
   const claimsPlace = !isDialled && theirs.evidence.hasMajority;
   foreignNodes.add({ id: peer, history: theirs.cluster, address, occupiesMember, claimsPlace });
-  // The peer's cluster has recorded a directory for the member that it expects at this address.
-  const hadMemberHere = claimsPlace && theirs.recorded !== NO_INCARNATION;
-  const isAcrossRestore = areOfDifferentClusters(own, theirs);
-  const isProvisional = isRestoreUnused(host);
-  // The type Meeting in verdict.ts explains each field.
-  const meeting = {
-    isAcrossRestore,
-    isProvisional,
-    isListedUnderOtherId,
-    isRestored: host.standing.bornId !== 0n,
-    isAutoRestored: host.standing.isAutoRestored,
-    // A member without a recorded directory has never run, so a descendant at its address is a
-    // copy of some other member, and no successor.
-    isInMembersPlace: isDialled && isInPlace && own.recorded !== NO_INCARNATION,
-    isInPeersCluster: hadMemberHere && foreignNodes.isPlaceClaimed(theirs.cluster),
-    hasSeveralVoters: configuration.voters.length > 1 || configuration.outgoing.length > 1,
-    reachesMajority: reachesMajority(raft, host.transport.peers()),
-    isOutnumbered: !isMajorityIn(configuration, (id) => !foreignNodes.isOccupied(id)),
+  const meeting: Meeting = {
+    contact: contactOf(contact),
+    voters: votersOf(host),
+    stage: stageOf(host, peer),
+    isClaimed: claimsPlace && foreignNodes.isPlaceClaimed(theirs.cluster),
+    isProvisional: isRestoreUnused(host, own),
   };
   const verdict = judgeRival(own, theirs, meeting);
   if (verdict === Verdict.Rejoin) {
-    assert(own.evidence.isBlank || isProvisional, 'no write is given up', peer);
+    assert(own.evidence.isBlank || meeting.isProvisional, 'no write is given up', peer);
     // Nothing may be acknowledged between now and the restart.
     core.withdraw(raft);
     const reason = `node ${peer} belongs to an older cluster of which this node is a member`;
     // Across a restore it takes the peer's cluster id. With its own, it would be refused again.
-    host.onDiscard(reason, isAcrossRestore ? theirs.ids.clusterId : undefined);
+    host.onDiscard(reason, areOfDifferentClusters(own, theirs) ? theirs.ids.clusterId : undefined);
   } else if (verdict !== Verdict.Continue) {
-    const isReplaced = meeting.isInMembersPlace && descendsFrom(theirs, own);
-    assert(verdict !== Verdict.Superseded || isReplaced, 'only a successor supersedes', peer);
-    const isNewRestore = own.evidence.isManual && own.cluster === NO_INCARNATION;
-    const isMajority = !isNewRestore && meeting.hasSeveralVoters && !meeting.isOutnumbered;
-    assert(
-      !isMajority || isReplaced || meeting.isInPeersCluster || isListedUnderOtherId,
-      'a majority of several voters stops only for its successor, or for a cluster that lists it',
-      peer,
-    );
     const conflict = { kind: verdict, peer, history: theirs.cluster };
     host.stop(conflict);
     if (verdict === Verdict.Superseded) {
       host.onRemoved(`${describeConflict(conflict)}${describeSuccession(own, theirs)}`);
     }
   }
+}
+
+function contactOf({ isDialled, isInPlace, isListedUnderOtherId }: Contact): Meeting['contact'] {
+  if (isDialled) return isInPlace ? 'in-place' : 'answered';
+  return isListedUnderOtherId ? 'calls-other' : 'calls';
+}
+
+function votersOf({ raft: { configuration }, foreignNodes }: MeetingHost): Meeting['voters'] {
+  if (configuration.voters.length <= 1 && configuration.outgoing.length <= 1) return 'one';
+  const canFormMajority = isMajorityIn(configuration, (id) => !foreignNodes.isOccupied(id));
+  return canFormMajority ? 'several' : 'outnumbered';
+}
+
+function stageOf({ firstElection, transport }: MeetingHost, peer: NodeId): Meeting['stage'] {
+  if (!transport.haveAllBeenTried(peer)) return 'starting';
+  return firstElection.isBeginning ? 'beginning' : 'running';
 }
 
 /**
@@ -117,15 +113,15 @@ export function isMistakenRestore(
   theirs: Introduction,
 ): boolean {
   const isElsewhere = theirs.cluster !== NO_INCARNATION && areOfDifferentClusters(own, theirs);
-  return isElsewhere && isRestoreUnused(host);
+  return isElsewhere && isRestoreUnused(host, own);
 }
 
 /**
  * Returns whether this member restored a backup by itself, and no client has written since. The log
  * shows that only while it starts at the restored index, because compacted entries may be writes.
  */
-function isRestoreUnused({ raft, standing }: MeetingHost): boolean {
+function isRestoreUnused({ raft, standing }: MeetingHost, own: Introduction): boolean {
   const index = core.startIndex(raft);
-  if (!standing.isAutoRestored || standing.ancestors.at(-1)?.index !== index) return false;
-  return standing.isUnusedAfter(index);
+  const isAsRestored = standing.ancestors.at(-1)?.index === index;
+  return tenureOf(own).origin === 'auto-restored' && isAsRestored && standing.isUnusedAfter(index);
 }

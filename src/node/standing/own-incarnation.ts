@@ -11,6 +11,7 @@ import type {
   Incarnation,
   LogIndex,
   Mismatch,
+  Origin,
 } from '../../../include/node.ts';
 import type { Random } from '../../base/random.ts';
 
@@ -28,17 +29,15 @@ export type ForceUse =
   /** `address` is the advertised `host:port` at that start. Release 0.10 did not record it. */
   { readonly kind: 'forced'; readonly address: string | undefined } | { readonly kind: 'restored' };
 
-/** A data directory's files for the recovery rules. Writes are synchronous and durable. */
-export type IncarnationStorage = {
-  /** Undefined until one is written, if the directory is new or an older release wrote it. */
-  readonly incarnation: () => OwnIncarnation | undefined;
-  /** @throws NodeFault DirectoryUnusable */
-  readonly saveIncarnation: (own: OwnIncarnation) => void;
-  /**
-   * Marks the data as holding incarnations. The mark outlives a lost WAL (isReplaceable). It
-   * ignores a failed write; the next call tries again.
-   */
-  readonly saveFormat: () => void;
+/** How a directory's history began. */
+export type HistoryRecord = {
+  readonly origin: Origin;
+  /** The last saved age of a restored history (tenure.ts). It may be negative. */
+  readonly ageMs: number;
+};
+
+/** What a directory records about its data (start/standing-files.ts). */
+export type StandingStorage = {
   /** The conflict that keeps the member stopped, if any. */
   readonly conflict: () => Conflict | undefined;
   /** @throws NodeFault DirectoryUnusable */
@@ -49,18 +48,37 @@ export type IncarnationStorage = {
   readonly saveMismatch: (mismatch: Mismatch | undefined) => void;
   /** The histories from which the directory was forced or restored, oldest first. */
   readonly ancestors: () => readonly Ancestor[];
+  /** Undefined if the history was bootstrapped, or began under an older release (origin.ts). */
+  readonly historyRecord: () => HistoryRecord | undefined;
   /** @throws NodeFault DirectoryUnusable */
-  readonly saveAncestors: (ancestors: readonly Ancestor[]) => void;
+  readonly saveHistory: (record: HistoryRecord, ancestors: readonly Ancestor[]) => void;
   /** Whether an operator has forced or restored this very directory. */
   readonly isManual: () => boolean;
   /** @throws NodeFault DirectoryUnusable */
-  readonly saveManual: (isManual: boolean) => void;
+  readonly saveManual: () => void;
   /** Whether `--backup-auto-restore` has restored the data that the directory holds. */
   readonly isAutoRestored: () => boolean;
   /** Defined from a force or a restore until the next start without the flag. */
   readonly forceUse: () => ForceUse | undefined;
   /** @throws NodeFault DirectoryUnusable */
   readonly saveForceUse: (use: ForceUse | undefined) => void;
+  /** An entry that the WAL had synced at a flush of the store, or 0. */
+  readonly syncedIndex: () => LogIndex;
+  /** Has that index recorded, without waiting for the disk. */
+  readonly noteSynced: (index: LogIndex) => void;
+};
+
+/** A data directory's files for the recovery rules. Writes are synchronous and durable. */
+export type IncarnationStorage = StandingStorage & {
+  /** Undefined until one is written, if the directory is new or an older release wrote it. */
+  readonly incarnation: () => OwnIncarnation | undefined;
+  /** @throws NodeFault DirectoryUnusable */
+  readonly saveIncarnation: (own: OwnIncarnation) => void;
+  /**
+   * Marks the data as holding incarnations. The mark outlives a lost WAL (isReplaceable). It
+   * ignores a failed write; the next call tries again.
+   */
+  readonly saveFormat: () => void;
   /** The born id (ClusterIds in include/standing.ts), as it was when the directory was opened. */
   readonly bornId?: bigint | undefined;
   /** @throws NodeFault DirectoryUnusable */

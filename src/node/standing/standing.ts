@@ -151,12 +151,6 @@ export class Standing {
     return this.#options.directory.ancestors();
   }
 
-  /** Whether `--backup-auto-restore` has restored this member's data, and no force has followed. */
-  get isAutoRestored(): boolean {
-    const { directory } = this.#options;
-    return directory.isAutoRestored() && !directory.isManual();
-  }
-
   /**
    * The cluster id that the member list implies, if the cluster has another after a restore or a
    * force at a new address (ClusterIds in include/standing.ts); otherwise 0.
@@ -247,17 +241,12 @@ export class Standing {
     this.#saveConflict();
   }
 
-  /**
-   * Copies the ancestors and the born id from a peer of this history. They are not in the log, and
-   * without them a member added after a force or a restore would not recognize the old cluster.
-   */
-  learnOrigin(ancestors: readonly Ancestor[], bornId: bigint): void {
-    const { directory } = this.#options;
+  /** Copies the born id from a peer of this history. A member that was added later lacks it. */
+  learnBornId(bornId: bigint): void {
+    if (this.#bornId !== 0n || bornId === 0n) return;
+    this.#bornId = bornId;
     try {
-      if (this.ancestors.length === 0 && ancestors.length > 0) directory.saveAncestors(ancestors);
-      if (this.#bornId !== 0n || bornId === 0n) return;
-      this.#bornId = bornId;
-      directory.saveBornId(bornId);
+      this.#options.directory.saveBornId(bornId);
     } catch {
       // A full disk must not stop the member. It learns the same again after its next start.
     }
@@ -323,12 +312,11 @@ export class Standing {
 
   /** Rejects the requests that have waited too long, and checks the directory's path. */
   tick(nowMs: number): void {
-    const { directory, onFatal } = this.#options;
+    const { raft, directory, onFatal } = this.#options;
     const { code, detail } = STATES[this.#awaitsRoot ? 'awaiting-root' : 'catching-up'].error;
     this.rejectHeld(nowMs, code, detail);
-    if (this.#restartedAfter === 'clean-stop' && nowMs >= this.#leaderDueMs) {
-      this.#restartedAfter = undefined;
-    }
+    const isLeaderOverdue = nowMs >= this.#leaderDueMs && !raft.isAwaitingPeers;
+    if (this.#restartedAfter === 'clean-stop' && isLeaderOverdue) this.#restartedAfter = undefined;
     if (nowMs - this.#placeCheckedMs < DIRECTORY_CHECK_MS) return;
     this.#placeCheckedMs = nowMs;
     if (this.#isConflictUnsaved) this.#saveConflict();

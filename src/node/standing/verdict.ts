@@ -1,67 +1,52 @@
 /**
- * Decides which side gives way when members of two histories connect, so that two clusters do not
- * serve the same clients (docs/internals/recovery.md#which-history-gives-way). That happens after a
- * force or a restore, and when wiped members bootstrap again. Each side judges only itself. Pure.
+ * Keeps two clusters from serving the same clients, after a force, a restore or the loss of disks.
+ * Each side judges only itself. Pure. It keeps the two promises of docs/internals/recovery.md:
+ *
+ * 1. Only a force stops a majority that has kept working since before the other history began.
+ * 2. A restored or empty member does not begin to serve beside such a majority that dials it.
  *
  *   history            one cluster's sequence of committed entries
  *   meeting            a handshake between members of two histories
  *   force              `--force-new-cluster`: one member's data becomes a new history
- *   successor          a history that an operator forced or restored from this one, and that runs
- *                      at a member's address
- *   working majority   a leader, and connections to most voters (`hasMajority`)
- *   blank              no client has stored anything
+ *   blank              no client has stored anything, so there is nothing to protect
  *
- * Each side's Evidence (include/standing.ts) describes that side, except for `relation`, which is
- * what its configuration says about the other. meeting.ts gathers the facts and acts on the result.
- *
- * Invariant: a member of a history that has several voters and holds writes stops only for its
- * successor, for histories that leave it no majority, or because it runs where another working
- * majority expects one of its own members. A single node elsewhere never stops it.
+ * An Introduction (include/incarnation.ts) describes its sender, except for `relation` and
+ * `recorded`, which are what the sender's configuration has for the receiver. meeting.ts gathers
+ * the other facts, and acts on the verdict.
  */
 
 import {
-  type Ancestor,
   ConflictKind,
-  type Evidence,
-  type Incarnation,
+  type Introduction,
   NO_INCARNATION,
   Relation,
 } from '../../../include/node.ts';
 import { type Copy, compareDescent, isLater } from './descent.ts';
-
-/** One side of a meeting: its history number, and the evidence that it sends to the other. */
-export type Side = { readonly cluster: Incarnation; readonly evidence: Evidence };
+import { isRestored, tenureOf } from './origin.ts';
 
 /** What a member knows about a meeting, besides the two introductions. */
 export type Meeting = {
   /**
-   * The peer runs in the place of a member of this cluster: it answered at the address of one whose
-   * directory is recorded, and has that member's id or advertises that address.
+   * Who has dialled, and what that shows:
+   *
+   *   answered       this member has dialled the peer
+   *   in-place       the same, and the peer has a member's id or advertises a member's address
+   *   calls          the peer has dialled this member, so its cluster lists this address
+   *   calls-other    the same, but under an id that this member does not have
    */
-  readonly isInMembersPlace: boolean;
+  readonly contact: 'answered' | 'in-place' | 'calls' | 'calls-other';
+  /** `outnumbered`: other histories answer at so many voters' addresses that no majority is left. */
+  readonly voters: 'one' | 'several' | 'outnumbered';
   /**
-   * The reverse: this member runs in the place of a member of the peer's cluster. Several nodes of
-   * that working majority dial it as one of their own, and the peer has recorded a directory
-   * for it.
+   * How far this member has come since its start:
+   *
+   *   starting       it has yet to try its other peers, which may know that the cluster works
+   *   beginning      it is empty, forced or lately restored, and has had no leader
    */
-  readonly isInPeersCluster: boolean;
-  /** The peer has dialled this member under an id that it does not have. */
-  readonly isListedUnderOtherId: boolean;
-  readonly hasSeveralVoters: boolean;
-  /** This member is connected to a majority of its voters, with or without a leader. */
-  readonly reachesMajority: boolean;
-  /** Other histories answer at so many voters' addresses that the rest are no majority. */
-  readonly isOutnumbered: boolean;
-  /** The two have different cluster ids, as after a restore of one of them. */
-  readonly isAcrossRestore: boolean;
-  /**
-   * This member has a born id (ClusterIds in include/standing.ts): its history began with a
-   * restore, or descends from one that did. A force at a new address sets a born id too.
-   */
-  readonly isRestored: boolean;
-  /** This member restored a backup without an operator, by `--backup-auto-restore`. */
-  readonly isAutoRestored: boolean;
-  /** As isAutoRestored, and no client has written since, so giving up the data loses nothing. */
+  readonly stage: 'starting' | 'beginning' | 'running';
+  /** Several nodes of the peer's working majority dial this member as one of their own. */
+  readonly isClaimed: boolean;
+  /** It restored a backup by itself, and no client has written since. */
   readonly isProvisional: boolean;
 };
 
@@ -78,103 +63,171 @@ export const Verdict = {
 /** One of the values of Verdict. */
 export type Verdict = (typeof Verdict)[keyof typeof Verdict];
 
+type Condition = (own: Introduction, peer: Introduction, meeting: Meeting) => boolean;
+
+/** A row of docs/internals/recovery.md#which-history-gives-way. */
+export type Rule = {
+  readonly name: string;
+  readonly applies: Condition;
+  readonly verdict: Verdict;
+};
+
+/** Below this share of a history's age, another has been down. The rest allows for clock drift. */
+const WORKED_SHARE_MIN = 0.9;
+
+/** The rules, in the order in which they are tried. */
+export const RULES: readonly Rule[] = [
+  { name: 'Unused restore', applies: isRestoreRefuted, verdict: Verdict.Rejoin },
+  { name: 'Successor', applies: isSuperseded, verdict: Verdict.Superseded },
+  { name: 'Copy', applies: (own, peer) => descendsFrom(peer, own), verdict: Verdict.Continue },
+  { name: 'No claim', applies: isUncontested, verdict: Verdict.Continue },
+  { name: 'Needless force', applies: isForceRefuted, verdict: Verdict.Rival },
+  { name: 'Needless restore', applies: isRestoreNeedless, verdict: Verdict.Rival },
+  { name: 'Wiped minority', applies: hasTakenMinority, verdict: Verdict.Rival },
+  { name: 'Ancestor', applies: descendsFrom, verdict: Verdict.Continue },
+  { name: 'Blank under another id', applies: isBlankUnderOtherId, verdict: Verdict.Rival },
+  { name: 'Blank', applies: isBlankOutranked, verdict: Verdict.Rejoin },
+  { name: 'Outnumbered', applies: isOutnumbered, verdict: Verdict.Rival },
+  { name: 'Sole voter', applies: isSoleNewcomer, verdict: Verdict.Rival },
+];
+
+/** Returns what the side `own` must do about a peer of another history. */
+export function judgeRival(own: Introduction, peer: Introduction, meeting: Meeting): Verdict {
+  return RULES.find(({ applies }) => applies(own, peer, meeting))?.verdict ?? Verdict.Continue;
+}
+
+/** Returns whether a member that is beginning must wait, because this peer has dialled it. */
+export function mustWaitFor(own: Introduction, peer: Introduction): boolean {
+  return tenureOf(own).origin !== 'forced' && hasKeptWorking(peer, own);
+}
+
 /** Returns whether the history of `one` was forced or restored from that of `other`. */
-export function descendsFrom(one: Side, other: Side): boolean {
+export function descendsFrom(one: Introduction, other: Introduction): boolean {
   return one.cluster !== other.cluster && isLater(compareDescent(copyOf(one), copyOf(other)));
 }
 
-function copyOf({ cluster: history, evidence: { ancestors, commitIndex } }: Side): Copy {
+/**
+ * Returns whether two members have different cluster ids, as after a restore of one of them. A
+ * force keeps the cluster id.
+ */
+export function areOfDifferentClusters(a: Introduction, b: Introduction): boolean {
+  return a.ids.clusterId !== b.ids.clusterId;
+}
+
+function copyOf({ cluster: history, evidence: { ancestors, commitIndex } }: Introduction): Copy {
   return { history, ancestors, lastIndex: commitIndex, commitIndex };
 }
 
-/** Returns what the side `own` must do about a peer of another history. */
-export function judgeRival(own: Side, peer: Side, meeting: Meeting): Verdict {
-  const [ours, theirs] = [own.evidence, peer.evidence];
-  // An automatic restore assumed that the old cluster was gone. Until it has a history number, any
-  // old member with data refutes that, except one of a history that the old cluster had replaced.
-  // Afterwards it is a cluster, and only a majority does.
-  if (meeting.isProvisional && meeting.isAcrossRestore && !theirs.isBlank && !theirs.isStopped) {
-    const isReplaced = ours.ancestors.slice(0, -1).some(({ history }) => history === peer.cluster);
-    const isRefuted = own.cluster === NO_INCARNATION && !isReplaced;
-    if (theirs.hasMajority || isRefuted) return Verdict.Rejoin;
-  }
-  // Stop for a descendant only if it runs in a member's place: elsewhere it may be a copy, while
-  // the original still works. It must have a majority too. Without one, the peer may stop itself
-  // when it judges this meeting, and then neither side would serve.
-  if (descendsFrom(peer, own)) {
-    return theirs.hasMajority && meeting.isInMembersPlace ? Verdict.Superseded : Verdict.Continue;
-  }
-  // A history that has never listed this member does not compete for its place. A stopped member
-  // must keep its data where it is, for the operator.
-  if (theirs.relation === Relation.Unknown || ours.isStopped) return Verdict.Continue;
-  if (hasTakenMinority(own, peer, meeting)) return Verdict.Rival;
-  // A force or a restore assumes that the old cluster has lost its majority. If it has not, the
-  // member stops, but only before it leads.
-  if (descendsFrom(own, peer)) {
-    return theirs.hasMajority && isAboutToSucceed(own, meeting) ? Verdict.Rival : Verdict.Continue;
-  }
+/** Returns whether the cluster of `one` has been down since the history of `other` began. */
+function hasBeenDown(one: Introduction, other: Introduction): boolean {
+  return tenureOf(one).workedMs < WORKED_SHARE_MIN * tenureOf(other).ageMs;
+}
 
-  // Neither descends from the other. If the peer lists this member but is unknown here, the cluster
-  // had grown, and this history was bootstrapped again from the initial member list.
-  const isRefounded = ours.relation === Relation.Unknown && !theirs.isStopped;
-  const isPeerWorking = theirs.hasMajority && !theirs.isBlank;
-  if (ours.isBlank) {
-    // A member keeps its id when it rejoins. Under the wrong one, only its own cluster could admit
-    // it, and it would serve that cluster's empty store again.
-    if (isPeerWorking && meeting.isListedUnderOtherId) return Verdict.Rival;
-    // A blank history loses nothing, so it gives way to any peer with writes. If both are blank,
-    // only one may set its data aside: the one that began again, or the one without a majority.
-    const isOutvoted = theirs.hasMajority && !ours.hasMajority;
-    return !theirs.isBlank || isRefounded || isOutvoted ? Verdict.Rejoin : Verdict.Continue;
-  }
-  // Several voters stop only if they can no longer form a majority. Otherwise one forgotten machine
-  // that serves alone could stop a healthy cluster.
-  // A sole voter cannot be outnumbered. It stops for any working majority with writes, and for a
-  // peer of the grown original cluster (`isRefounded`), which may not have a majority yet.
-  const yields = meeting.hasSeveralVoters
-    ? isPeerWorking && meeting.isOutnumbered
-    : isPeerWorking || isRefounded;
-  return yields ? Verdict.Rival : Verdict.Continue;
+/** Returns whether `one` holds writes, and may have worked ever since `other` began. */
+function hasKeptWorking(one: Introduction, other: Introduction): boolean {
+  const { isBlank, hasMajority } = one.evidence;
+  // A cluster that is holding an election has no majority for the moment, but a duration.
+  return !isBlank && (hasMajority || tenureOf(one).workedMs > 0) && !hasBeenDown(one, other);
+}
+
+function servesWrites({ evidence }: Introduction): boolean {
+  return evidence.hasMajority && !evidence.isBlank;
+}
+
+/** Returns whether `later`, which descends from `older`, has left it by a restore and no force. */
+function isRestoreOf(later: Introduction, older: Introduction): boolean {
+  return isRestored(tenureOf(later).origin) && areOfDifferentClusters(later, older);
 }
 
 /**
- * Returns whether a forced or restored member is about to elect its history's first leader. A
- * successor that has grown and holds an election, or a restored node that restarts, has no leader
- * either, and must not stop. Nor must the first member of a cluster that is restored one by one:
- * the old majority ends when the restored one is complete.
+ * An automatic restore assumed that the old cluster was gone. Until it has a history number, any
+ * old member with data refutes that, except one of a history that the old cluster had replaced.
+ * Afterwards it is a cluster, and only a majority of its ancestors does.
  */
-function isAboutToSucceed({ cluster, evidence }: Side, meeting: Meeting): boolean {
-  if (evidence.hasMajority) return false;
-  if (!meeting.isAcrossRestore) return !meeting.hasSeveralVoters;
-  return evidence.isManual && cluster === NO_INCARNATION && meeting.reachesMajority;
+function isRestoreRefuted(own: Introduction, peer: Introduction, meeting: Meeting): boolean {
+  const { isBlank, isStopped, hasMajority } = peer.evidence;
+  if (!meeting.isProvisional || !areOfDifferentClusters(own, peer)) return false;
+  if (own.cluster !== NO_INCARNATION) return servesWrites(peer) && descendsFrom(own, peer);
+  const replaced = own.evidence.ancestors.slice(0, -1);
+  const isReplaced = replaced.some(({ history }) => history === peer.cluster);
+  return !isBlank && !isStopped && (hasMajority || !isReplaced);
 }
 
 /**
- * Returns whether `own` began again from the initial member list, on a minority of the peer's
- * members. Those can be a majority of that list only if the peer's members have changed since, so
- * the history with the higher generation (more such changes; see evidence.ts) is taken for the
- * original. The comparison is strict, so that the two never stop each other.
+ * A descendant elsewhere may be a copy, and so may one at the address of a member that has never
+ * run. One without a majority may stop itself at this meeting, and then neither side would serve.
  */
-function hasTakenMinority(own: Side, peer: Side, meeting: Meeting): boolean {
-  // Of two histories, one without writes gives way, and needs no operator for that.
-  if (own.evidence.isBlank || peer.evidence.isBlank || isChosen(own, peer, meeting)) return false;
-  return meeting.isInPeersCluster && peer.evidence.generation > own.evidence.generation;
+function isSuperseded(own: Introduction, peer: Introduction, meeting: Meeting): boolean {
+  const isInPlace = meeting.contact === 'in-place' && own.recorded !== NO_INCARNATION;
+  if (!isInPlace || !peer.evidence.hasMajority || !descendsFrom(peer, own)) return false;
+  return !isRestoreOf(peer, own) || (meeting.stage !== 'starting' && hasBeenDown(own, peer));
+}
+
+/** The peer does not compete for this member's place, or the member's data must stay where it is. */
+function isUncontested(own: Introduction, peer: Introduction): boolean {
+  return peer.evidence.relation === Relation.Unknown || own.evidence.isStopped;
+}
+
+/** A force assumes that the old cluster has lost its majority. Once it has led, the force holds. */
+function isForceRefuted(own: Introduction, peer: Introduction, { stage }: Meeting): boolean {
+  const isNewForce = stage === 'beginning' && tenureOf(own).origin === 'forced';
+  return isNewForce && peer.evidence.hasMajority && descendsFrom(own, peer);
+}
+
+/** The counterpart of isSuperseded. A member that is only beginning waits instead. */
+function isRestoreNeedless(own: Introduction, peer: Introduction, meeting: Meeting): boolean {
+  const isContested = meeting.contact.startsWith('calls') && meeting.stage === 'running';
+  return (
+    isContested && descendsFrom(own, peer) && isRestoreOf(own, peer) && hasKeptWorking(peer, own)
+  );
 }
 
 /**
- * Returns whether an operator has put `own` in the peer's place, by a force or a manual restore. It
- * may have been production for weeks when the old machines return. A restore that repeats the
- * peer's own (same file, same cluster id) only bootstraps that cluster again, and does not count.
+ * Wiped members began again from the initial member list. They can be a majority of that list and a
+ * minority of the peer's members only if those have changed since, so the history with the higher
+ * generation (evidence.ts) is the original. The comparison is strict, so that only one side stops.
  */
-function isChosen(own: Side, peer: Side, meeting: Meeting): boolean {
-  const { isRestored, isAutoRestored, isAcrossRestore } = meeting;
-  const last = own.evidence.ancestors.at(-1);
-  // Without a restore, only a force gives a history an ancestor.
-  if (!isRestored) return last !== undefined;
-  // A force at a new address has a born id and another cluster id too, so it counts here.
-  if (isAcrossRestore) return !isAutoRestored;
-  // With one cluster id, both have the ancestors of one restore, so a further one shows a force.
-  const isShared = ({ history, index }: Ancestor): boolean =>
-    history === last?.history && index === last.index;
-  return last !== undefined && !peer.evidence.ancestors.some(isShared);
+function hasTakenMinority(own: Introduction, peer: Introduction, meeting: Meeting): boolean {
+  const { origin } = tenureOf(own);
+  // What an operator has chosen may have been production for weeks when the old machines return. A
+  // restore with the peer's cluster id repeats the peer's own, and only bootstraps it again.
+  const isChosen =
+    origin === 'forced' || (origin === 'restored' && areOfDifferentClusters(own, peer));
+  if (isChosen || own.evidence.isBlank || !servesWrites(peer)) return false;
+  return meeting.isClaimed && peer.recorded !== NO_INCARNATION && hasChangedMore(peer, own);
+}
+
+function hasChangedMore(one: Introduction, other: Introduction): boolean {
+  return one.evidence.generation > other.evidence.generation;
+}
+
+/** A member keeps its id when it rejoins. Under the wrong one, it would serve its empty store. */
+function isBlankUnderOtherId(own: Introduction, peer: Introduction, meeting: Meeting): boolean {
+  return own.evidence.isBlank && servesWrites(peer) && meeting.contact === 'calls-other';
+}
+
+/** If both are blank, only one gives way: the one that began again, or the one without a majority. */
+function isBlankOutranked(own: Introduction, peer: Introduction): boolean {
+  const isOutvoted = peer.evidence.hasMajority && !own.evidence.hasMajority;
+  return own.evidence.isBlank && (!peer.evidence.isBlank || isRefounded(own, peer) || isOutvoted);
+}
+
+/** The peer lists this member but is unknown here, so it was added to an earlier cluster. */
+function isRefounded(own: Introduction, peer: Introduction): boolean {
+  return own.evidence.relation === Relation.Unknown && !peer.evidence.isStopped;
+}
+
+function isOutnumbered(_own: Introduction, peer: Introduction, { voters }: Meeting): boolean {
+  return voters === 'outnumbered' && servesWrites(peer);
+}
+
+/**
+ * A sole voter cannot be outnumbered. It stops only if the peer's cluster has had a directory of its
+ * own at this address, because then this member has not run here ever since that cluster began.
+ */
+function isSoleNewcomer(own: Introduction, peer: Introduction, { voters }: Meeting): boolean {
+  if (voters !== 'one' || peer.recorded === NO_INCARNATION) return false;
+  // If each has had a directory in the other's place, only one may stop.
+  const isLater = own.recorded === NO_INCARNATION || hasChangedMore(peer, own);
+  return isLater && (servesWrites(peer) || isRefounded(own, peer));
 }

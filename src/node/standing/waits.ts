@@ -60,8 +60,10 @@ export const WAITS = {
   },
 } as const satisfies Readonly<Record<string, Explanation>>;
 
-/** A reason to wait. The texts for `backup` and `members` vary, and come from FirstElection. */
-export type Wait = Explanation & { readonly kind: keyof typeof WAITS | 'backup' | 'members' };
+/** A reason to wait. The texts of the last three kinds vary, and come from FirstElection. */
+export type Wait = Explanation & {
+  readonly kind: keyof typeof WAITS | 'backup' | 'majority' | 'members';
+};
 
 /** What decides whether a member waits. */
 type WaitFacts = {
@@ -71,7 +73,7 @@ type WaitFacts = {
     readonly isBehind: boolean;
     readonly own: OwnIncarnation;
   };
-  readonly firstElection: Pick<FirstElection, 'obstacle' | 'silence'>;
+  readonly firstElection: Pick<FirstElection, 'obstacle' | 'majority' | 'silence'>;
   readonly fitness: Pick<Fitness, 'isBarred'>;
   readonly transport: Pick<Transport, 'peers'>;
 };
@@ -104,8 +106,9 @@ function waitOf(facts: WaitFacts): Wait | undefined {
   // remedy says how to allow a new cluster. That would be harmful here, because a peer has data.
   if (standing.own.isRejoining || !core.isSelfAdmitted(raft)) return wait('readmission');
   if (raft.isAwaitingPeers) {
-    const { obstacle, silence } = firstElection;
+    const { obstacle, majority, silence } = firstElection;
     if (obstacle) return { kind: 'backup', reason: obstacle.reason, remedy: obstacle.remedy };
+    if (majority) return { kind: 'majority', ...majority };
     return silence ? { kind: 'members', ...silence } : wait('founding');
   }
   if (fitness.isBarred()) return wait('corrupt');

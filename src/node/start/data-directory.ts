@@ -1,21 +1,6 @@
 /**
- * Opens and locks a member's data directory, the counterpart of etcd's `member/`. A running
- * member keeps mainly these there; docs/internals/storage.md lists all:
- *
- *   wal/             the write-ahead log (docs/internals/storage.md#write-ahead-log)
- *   wal-pairing      only if `wal` is a link to a disk of its own (wal-directory.ts)
- *   store/           the applied state
- *   identity         the cluster and the node that own the directory (identity-file.ts)
- *   incarnation      a random id that changes when the directory loses data (incarnation-file.ts)
- *   conflict         why the member has stopped serving, if it has (standing-files.ts)
- *   ancestors        the clusters that this one was forced or restored from (standing-files.ts)
- *   promise          how long a restarted member must not vote, because its leader may hold a read
- *                    lease (read-lease-options.ts)
- *   running          exists from a start to a clean stop, only in etcd's layout (running-file.ts)
- *   stopped          exists from a clean stop to the next start (stopped-file.ts)
- *   lock             keeps other processes and threads out (disk/directory-lock.ts)
- *   events           the server's recent log events (server/log/kept-events.ts)
- *   set-aside-TIME/  a discarded WAL, with or without its store; kvorum never deletes them
+ * Opens and locks a member's data directory, the counterpart of etcd's `member/`.
+ * directory-table.ts lists its files, and docs/internals/storage.md describes them.
  *
  * This file manages the small files. The caller opens the WAL and the store, and then calls
  * `confirm`, which writes `identity`.
@@ -35,6 +20,7 @@ import {
   DIRECTORY_MODE,
   hasFiles,
   makeDirectory,
+  smallFilesOf,
   unusableFault,
   type WriteGuard,
   writeFileAtomically,
@@ -43,7 +29,7 @@ import { leavesEmpty } from './empty-directory.ts';
 import { checkIdentity, type Identity, openIdentityFile } from './identity-file.ts';
 import { asideName, moveAside, openIncarnationFile } from './incarnation-file.ts';
 import { openRunningFile } from './running-file.ts';
-import { openStandingFiles } from './standing-files.ts';
+import { openStandingFiles, type StandingFiles } from './standing-files.ts';
 import { openStoppedFile } from './stopped-file.ts';
 import { openWalDirectory, type WalDirectory } from './wal-directory.ts';
 
@@ -67,50 +53,51 @@ export type EtcdVolume = {
  * A data directory that this thread has locked. All writes are synchronous. IncarnationStorage adds
  * the incarnation, the conflict, the ancestors, the born id and `saveFormat`.
  */
-export type DataDirectory = IncarnationStorage & {
-  readonly path: string;
-  readonly walPath: string;
-  readonly storePath: string;
-  /** Whether a WAL may be created: no member has run here, or its data was set aside. */
-  readonly isNew: boolean;
-  /** Other OS users have access to the directory. They may see names and sizes, but no content. */
-  readonly isOpenToOthers: boolean;
-  /**
-   * Whether the identity file said, at the opening, that the data records members' incarnations.
-   * `saveFormat` writes that mark.
-   */
-  readonly holdsIncarnations: boolean;
-  /** For how long an earlier run may have promised not to elect another leader, or 0. */
-  readonly promisedMs: number;
-  /** Persists that duration; 0 removes it. Does nothing after `close`. */
-  readonly savePromise: (promisedMs: number) => void;
-  /**
-   * Defined only if the files were copied from a running member and later put back, so that they
-   * may lack votes and entries. Give the directory a new incarnation before calling this or
-   * `confirm`, because both erase the evidence by which a start detects the copy.
-   */
-  readonly acceptReturnedCopy?: (() => void) | undefined;
-  /** Records that the WAL and the store exist. Later starts then treat a missing WAL as lost. */
-  readonly confirm: () => void;
-  /**
-   * Moves the closed WAL and store aside. The directory must then be closed and opened again.
-   *
-   * @param replacement the directory's new incarnation
-   * @returns where they are now
-   * @throws NodeFault DirectoryUnusable
-   */
-  readonly setAside: (replacement: OwnIncarnation, wallMs: number) => string;
-  /**
-   * Moves the closed WAL aside, and keeps the store. A new WAL may then be created.
-   *
-   * @param replacement the directory's new incarnation
-   * @returns where the WAL is now, or undefined if it had no files
-   * @throws NodeFault DirectoryUnusable
-   */
-  readonly setLogAside: (replacement: OwnIncarnation, wallMs: number) => string | undefined;
-  /** Unlocks the directory. A second call does nothing. */
-  readonly close: () => Promise<void>;
-};
+export type DataDirectory = IncarnationStorage &
+  StandingFiles & {
+    readonly path: string;
+    readonly walPath: string;
+    readonly storePath: string;
+    /** Whether a WAL may be created: no member has run here, or its data was set aside. */
+    readonly isNew: boolean;
+    /** Other OS users have access to the directory. They may see names and sizes, but no content. */
+    readonly isOpenToOthers: boolean;
+    /**
+     * Whether the identity file said, at the opening, that the data records members' incarnations.
+     * `saveFormat` writes that mark.
+     */
+    readonly holdsIncarnations: boolean;
+    /** For how long an earlier run may have promised not to elect another leader, or 0. */
+    readonly promisedMs: number;
+    /** Persists that duration; 0 removes it. Does nothing after `close`. */
+    readonly savePromise: (promisedMs: number) => void;
+    /**
+     * Defined only if the files were copied from a running member and later put back, so that they
+     * may lack votes and entries. Give the directory a new incarnation before calling this or
+     * `confirm`, because both erase the evidence by which a start detects the copy.
+     */
+    readonly acceptReturnedCopy?: (() => void) | undefined;
+    /** Records that the WAL and the store exist. Later starts then treat a missing WAL as lost. */
+    readonly confirm: () => void;
+    /**
+     * Moves the closed WAL and store aside. The directory must then be closed and opened again.
+     *
+     * @param replacement the directory's new incarnation
+     * @returns where they are now
+     * @throws NodeFault DirectoryUnusable
+     */
+    readonly setAside: (replacement: OwnIncarnation, wallMs: number) => string;
+    /**
+     * Moves the closed WAL aside, and keeps the store. A new WAL may then be created.
+     *
+     * @param replacement the directory's new incarnation
+     * @returns where the WAL is now, or undefined if it had no files
+     * @throws NodeFault DirectoryUnusable
+     */
+    readonly setLogAside: (replacement: OwnIncarnation, wallMs: number) => string | undefined;
+    /** Unlocks the directory. A second call does nothing. */
+    readonly close: () => Promise<void>;
+  };
 
 const PROMISE_NAME = 'promise';
 
@@ -187,7 +174,8 @@ function openFiles(
   const walPath = join(path, 'wal');
   const storePath = join(path, 'store');
   const incarnationFile = openIncarnationFile(path, guard);
-  const standingFiles = openStandingFiles(path, guard);
+  const files = smallFilesOf(path, guard);
+  const standingFiles = openStandingFiles(files);
   const identityFile = openIdentityFile(path, stored, options, guard);
   guard(wal.place);
   // `wal/` has a pin of its own, because it can be deleted while the directory stays in place.
@@ -238,11 +226,12 @@ function openFiles(
       walPin = pinDirectory(walPath);
       return join(path, name);
     },
-    close: () => {
+    close: async () => {
       markStop();
       advancePairing();
       walPin.release();
-      return release();
+      await files.settled();
+      await release();
     },
   };
 }

@@ -1,10 +1,12 @@
-/** Durable changes to the small files and subdirectories of a data directory. Synchronous. */
+/** Durable changes to the small files and subdirectories of a data directory. */
 
 import * as fs from 'node:fs';
+import { writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { FaultKind, NodeFault } from '../../../include/node.ts';
 import { isDiskFullError, messageOf } from '../../base/errors.ts';
 import { syncDirectoryNow } from '../../base/sync-directory.ts';
+import type { SmallFiles } from './directory-table.ts';
 
 /** Only the owner may enter a directory. */
 export const DIRECTORY_MODE = 0o700;
@@ -17,6 +19,50 @@ const FILE_MODE = 0o600;
  * @throws NodeFault DirectoryReplaced if the path no longer leads to that directory
  */
 export type WriteGuard = (write: () => void) => void;
+
+/** The small files of a directory on disk. */
+export type DiskFiles = SmallFiles & {
+  /** Resolves when no `overwrite` is in flight. */
+  readonly settled: () => Promise<void>;
+};
+
+/** Returns the small files of a directory. Only its holder, which has a guard, may write them. */
+export function smallFilesOf(path: string, guard: WriteGuard = () => {}): DiskFiles {
+  let writing: Promise<void> | undefined;
+  const flag = fs.constants.O_WRONLY | fs.constants.O_CREAT;
+  return {
+    path,
+    read: (name) => {
+      const file = join(path, name);
+      return fs.existsSync(file) ? fs.readFileSync(file, 'utf8') : undefined;
+    },
+    write: (name, text) =>
+      guard(() =>
+        text === undefined ? removeFile(path, name) : writeFileAtomically(path, name, text),
+      ),
+    overwrite: (name, text) => {
+      const write = async (): Promise<void> => {
+        let written: Promise<void> | undefined;
+        guard(() => {
+          written = writeFile(join(path, name), text, { flag, mode: FILE_MODE });
+        });
+        await written;
+      };
+      const end = (): void => {
+        writing = undefined;
+      };
+      // A disk that hangs must not collect writes.
+      writing ??= write().then(end, end);
+    },
+    settled: async () => writing,
+  };
+}
+
+function removeFile(path: string, name: string): void {
+  if (!fs.existsSync(join(path, name))) return;
+  fs.rmSync(join(path, name));
+  syncDirectoryNow(path);
+}
 
 /** Creates a directory and its missing parents, and syncs each new name to disk. */
 export function makeDirectory(path: string): void {

@@ -212,11 +212,11 @@ function beginHistory(
   if (own === undefined) return undefined;
   assert(index > 0 || !own.isRejoining, 'a directory that was emptied is not forced', id);
   const incarnation = generateIncarnation(random);
-  if (old !== undefined) {
-    directory.saveAncestors(withAncestor(directory.ancestors(), { history: old.cluster, index }));
-  }
-  // An automatic restore that has never had a leader has an ancestor too, and now succeeds it.
-  if (directory.ancestors().length > 0) directory.saveManual(true);
+  // A restore that has never had a leader has no history of its own, and keeps its ancestors.
+  const known = directory.ancestors();
+  const ancestors = old ? withAncestor(known, { history: old.cluster, index }) : known;
+  directory.saveHistory({ origin: 'forced', ageMs: 0 }, ancestors);
+  directory.saveManual();
   directory.saveIncarnation({ incarnation, isRejoining: false, isUpgraded: own.isUpgraded });
   // Last, so that a crash cannot leave the old incarnation free to vote in the old history.
   directory.saveConflict(undefined);

@@ -22,15 +22,8 @@ import {
   type WriteGuard,
   writeFileAtomically,
 } from './directory-files.ts';
+import { DATA_FILES } from './directory-table.ts';
 import { IDENTITY_NAME } from './identity-file.ts';
-import {
-  ANCESTORS_NAME,
-  CONFLICT_NAME,
-  MANUAL_NAME,
-  MISMATCH_NAME,
-  ORIGIN_NAME,
-  TIMELINE_NAME,
-} from './standing-files.ts';
 
 /** The content of the file. */
 export type IncarnationFile = {
@@ -55,18 +48,6 @@ export type OpenIncarnationFile = {
 };
 
 const NAME = 'incarnation';
-
-/** The data of a directory, with the files that describe its history. */
-const DATA_NAMES: readonly string[] = [
-  'store',
-  'wal',
-  ANCESTORS_NAME,
-  MANUAL_NAME,
-  CONFLICT_NAME,
-  MISMATCH_NAME,
-  ORIGIN_NAME,
-  TIMELINE_NAME,
-];
 
 const PATTERN = new RegExp(
   '^incarnation ([0-9a-f]{12})\nrejoining (yes|no)\nupgraded (yes|no)\n' +
@@ -131,7 +112,7 @@ export function asideName(wallMs: number): string {
  * @param parts what to move, if not everything
  * @throws NodeFault DirectoryUnusable
  */
-export function moveAside(path: string, name: string, parts = DATA_NAMES): void {
+export function moveAside(path: string, name: string, parts = DATA_FILES): void {
   const target = join(path, name);
   try {
     makeDirectory(target);

@@ -31,11 +31,7 @@ export function ensureIncarnation(
   const incarnation = generateIncarnation(random);
   // Data without an incarnation is taken to come from a release that had none.
   directory.saveIncarnation({ incarnation, isRejoining, isUpgraded: !directory.isNew });
-  if (!directory.isNew) return;
-  directory.saveConflict(undefined);
-  directory.saveMismatch(undefined);
-  directory.saveAncestors([]);
-  directory.saveManual(false);
+  if (directory.isNew) directory.forgetData();
 }
 
 /**

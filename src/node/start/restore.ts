@@ -35,7 +35,7 @@ import { type DataDirectory, openDataDirectory } from './data-directory.ts';
 import { DIRECTORY_MODE, makeDirectory } from './directory-files.ts';
 import { DRAFT_NAME, leavesEmpty } from './empty-directory.ts';
 import { IDENTITY_NAME, rewriteIdentity } from './identity-file.ts';
-import { AUTOMATIC_ORIGIN, ORIGIN_NAME, TIMELINE_NAME } from './standing-files.ts';
+import { AUTOMATIC_ORIGIN } from './standing-files.ts';
 import { checkWalDirectoryUsable } from './wal-directory.ts';
 
 /** The source, destination and member identity of a restore. */
@@ -55,9 +55,9 @@ export type RestoreOptions = {
   readonly configuration: Configuration;
   /** Fills the new store. */
   readonly fill: FillStore;
-  /** A description of the source, saved in the file ORIGIN_NAME. */
+  /** A description of the source, saved in the file `origin`. */
   readonly origin?: string;
-  /** The backup timeline that is restored, saved in the file TIMELINE_NAME. */
+  /** The backup timeline that is restored, saved in the file `timeline`. */
   readonly timeline?: string;
 } & Pick<SnapshotChanges, 'bumpRevision' | 'marksCompacted' | 'isCopy'>;
 
@@ -193,19 +193,13 @@ export async function fillDirectory(
   try {
     const restored = await restoreStore(machine.createLocation(path), options.fill, options);
     await beginLog(directory, options, restored, machine);
-    if (options.origin !== undefined) {
-      fs.writeFileSync(join(path, ORIGIN_NAME), options.origin, { mode: 0o600, flush: true });
-    }
-    if (options.timeline !== undefined) {
-      fs.writeFileSync(join(path, TIMELINE_NAME), options.timeline, { mode: 0o600, flush: true });
-    }
+    directory.saveSource(options);
     const incarnation = generateIncarnation(machine.random);
     directory.saveIncarnation({ incarnation, isRejoining: false, isUpgraded: false });
-    if (restored.ancestors.length > 0) {
-      // Without its ancestors, peers and `kvorum diagnose` cannot tell that this data is later.
-      directory.saveAncestors(restored.ancestors);
-      directory.saveManual(options.origin !== AUTOMATIC_ORIGIN);
-    }
+    const origin = options.origin === AUTOMATIC_ORIGIN ? 'auto-restored' : 'restored';
+    // Without its ancestors, peers and `kvorum diagnose` cannot tell that this data is later.
+    directory.saveHistory({ origin, ageMs: 0 }, restored.ancestors);
+    if (origin === 'restored') directory.saveManual();
     if (!isAlone(options.configuration, nodeId)) directory.saveForceUse({ kind: 'restored' });
     directory.confirm();
     return restored;

@@ -1,59 +1,55 @@
 /**
- * A data directory's `conflict`, `mismatch` and `ancestors` files (include/standing.ts), and the
- * file `force-used` (forced-start.ts). Each is absent while it has nothing to record, and begins
- * with its format version.
+ * The files from which a member judges its own data (docs/internals/storage.md#data-directory).
+ * Each is absent while it has nothing to record. These begin with the line `format 1`:
  *
- *   format 1                format 1       format 1
+ *   conflict                mismatch       ancestors
  *   kind rival              after 4700     history 00000a1b2c3d index 4711    one per ancestor
  *   peer 2                  commit 4711
  *   history 00000a1b2c3d
  *
- * `force-used` has the line `forced at HOST:PORT` or `restored`. Release 0.10 left it empty.
- * `manual` is an empty file, which exists if an operator has forced or restored the directory.
- * Only a restore writes `origin` and `timeline` (restore.ts), which are plain text.
+ *   history                 force-used
+ *   origin restored         `forced at HOST:PORT` or `restored` (forced-start.ts)
+ *   after 00000a1b2c3d
+ *   age 86400000
+ *
+ * `manual` is empty, and exists if an operator has forced or restored the directory. `wal-synced`
+ * has an index of 16 digits. Only a restore writes `origin` and `timeline`, which are plain text.
  */
 
-import * as fs from 'node:fs';
 import { join } from 'node:path';
 import {
   type Ancestor,
   type Conflict,
   ConflictKind,
   FaultKind,
+  type LogIndex,
   type Mismatch,
+  NO_INCARNATION,
   NodeFault,
+  ORIGINS,
 } from '../../../include/node.ts';
-import { syncDirectoryNow } from '../../base/sync-directory.ts';
 import {
   type ForceUse,
   formatIncarnation,
-  type IncarnationStorage,
+  type HistoryRecord,
+  type StandingStorage,
 } from '../standing/own-incarnation.ts';
-import { type WriteGuard, writeFileAtomically } from './directory-files.ts';
+import { DATA_FILES, type FileName, type SmallFiles } from './directory-table.ts';
 
 /** The file that keeps a member with a conflict stopped. */
-export const CONFLICT_NAME = 'conflict';
-
-/** The file that records that the log differs from another member's. */
-export const MISMATCH_NAME = 'mismatch';
-
-/** The file that lists the histories from which a directory was forced or restored. */
-export const ANCESTORS_NAME = 'ancestors';
-
-/** The file that marks a directory which an operator has forced or restored. */
-export const MANUAL_NAME = 'manual';
+export const CONFLICT_NAME: FileName = 'conflict';
 
 /** The name of the file that records where a restored directory's state came from. */
-export const ORIGIN_NAME = 'origin';
+export const ORIGIN_NAME: FileName = 'origin';
 
-/** The origin of a directory that `--backup-auto-restore` has filled. */
+/** The content of that file in a directory that `--backup-auto-restore` has filled. */
 export const AUTOMATIC_ORIGIN = 'restored automatically\n';
 
 /** The name of the file that records which backup timeline a directory was restored from. */
-export const TIMELINE_NAME = 'timeline';
+export const TIMELINE_NAME: FileName = 'timeline';
 
 /** The file that keeps a force flag from acting again. */
-export const FORCE_USED_NAME = 'force-used';
+export const FORCE_USED_NAME: FileName = 'force-used';
 
 const FORMAT_VERSION = 1;
 const FORMAT_PATTERN = /^format (\d{1,9})\n/;
@@ -61,159 +57,189 @@ const CONFLICT_PATTERN = /^kind ([a-z-]+)\npeer (\d{1,10})\nhistory ([0-9a-f]{12
 const MISMATCH_PATTERN = /^after (\d{1,16})\ncommit (\d{1,16})\n$/;
 const FORCED_AT_PATTERN = /^forced at (.+)\n$/;
 const ANCESTOR_PATTERN = /^history ([0-9a-f]{12}) index (\d{1,15})$/;
+const HISTORY_PATTERN = /^origin ([a-z-]+)\nafter ([0-9a-f]{12})\nage (-?\d{1,15})\n$/;
+const SYNCED_DIGITS = 16;
+
+/** These files of an open directory. */
+export type StandingFiles = StandingStorage & {
+  /** Writes the files `origin` and `timeline`. @throws NodeFault DirectoryUnusable */
+  readonly saveSource: (source: { readonly origin?: string; readonly timeline?: string }) => void;
+  /** Removes every file that describes data, which is gone. @throws NodeFault DirectoryUnusable */
+  readonly forgetData: () => void;
+};
 
 /**
  * Reads these files of a directory that the caller holds.
  *
  * @throws NodeFault DirectoryCorrupt, DirectoryNewer
  */
-export function openStandingFiles(
-  path: string,
-  guard: WriteGuard,
-): Pick<
-  IncarnationStorage,
-  | 'conflict'
-  | 'saveConflict'
-  | 'mismatch'
-  | 'saveMismatch'
-  | 'ancestors'
-  | 'saveAncestors'
-  | 'isManual'
-  | 'saveManual'
-  | 'isAutoRestored'
-  | 'forceUse'
-  | 'saveForceUse'
-> {
-  let conflict = readConflictFile(path);
-  let mismatch = readMismatchFile(path);
-  let ancestors = readAncestorsFile(path);
-  let isManual = fs.existsSync(join(path, MANUAL_NAME));
-  const wasAutoRestored = isAutoRestored(path);
+export function openStandingFiles(files: SmallFiles): StandingFiles {
+  let known = readAll(files);
   return {
-    conflict: () => conflict,
-    saveConflict: (next) => {
-      guard(() => writeConflictFile(path, next));
-      conflict = next;
+    conflict: () => known.conflict,
+    saveConflict: (conflict) => {
+      const lines = conflict && [
+        `kind ${conflict.kind}`,
+        `peer ${conflict.peer}`,
+        `history ${formatIncarnation(conflict.history)}`,
+      ];
+      writeLines(files, 'conflict', lines);
+      known.conflict = conflict;
     },
-    mismatch: () => mismatch,
-    saveMismatch: (next) => {
-      const lines = next ? [`after ${next.afterIndex}`, `commit ${next.commitIndex}`] : [];
-      guard(() => writeLines(path, MISMATCH_NAME, lines));
-      mismatch = next;
+    mismatch: () => known.mismatch,
+    saveMismatch: (mismatch) => {
+      const lines = mismatch && [`after ${mismatch.afterIndex}`, `commit ${mismatch.commitIndex}`];
+      writeLines(files, 'mismatch', lines);
+      known.mismatch = mismatch;
     },
-    ancestors: () => ancestors,
-    saveAncestors: (next) => {
-      guard(() => writeAncestorsFile(path, next));
-      ancestors = next;
+    ancestors: () => known.ancestors,
+    historyRecord: () => known.record,
+    saveHistory: (record, ancestors) => {
+      const { origin, ageMs } = record;
+      const lines = [`origin ${origin}`, `after ${parentOf(ancestors)}`, `age ${ageMs}`];
+      // The record counts only once the ancestors match it, so a crash cannot leave half of each.
+      writeLines(files, 'history', lines);
+      if (ancestors !== known.ancestors) writeLines(files, 'ancestors', ancestors.map(lineOf));
+      known = { ...known, record, ancestors };
     },
-    isManual: () => isManual,
-    saveManual: (next) => {
-      guard(() =>
-        next ? writeFileAtomically(path, MANUAL_NAME, '') : removeFile(path, MANUAL_NAME),
-      );
-      isManual = next;
+    isManual: () => known.isManual,
+    saveManual: () => {
+      files.write('manual', '');
+      known.isManual = true;
     },
-    isAutoRestored: () => wasAutoRestored,
-    forceUse: () => readForceUsedFile(path),
+    isAutoRestored: () => known.isAutoRestored,
+    forceUse: () => readForceUsedFile(files),
     saveForceUse: (use) => {
       const line = use?.kind === 'forced' ? `forced at ${use.address}` : use?.kind;
-      guard(() => writeLines(path, FORCE_USED_NAME, line === undefined ? [] : [line]));
+      writeLines(files, 'force-used', line === undefined ? [] : [line]);
+    },
+    syncedIndex: () => readSyncedFile(files),
+    noteSynced: (index) =>
+      files.overwrite('wal-synced', `${String(index).padStart(SYNCED_DIGITS, '0')}\n`),
+    saveSource: ({ origin, timeline }) => {
+      files.write('origin', origin);
+      files.write('timeline', timeline);
+    },
+    forgetData: () => {
+      for (const name of DATA_FILES) {
+        if (name !== 'store' && name !== 'wal') files.write(name, undefined);
+      }
+      known = readAll(files);
     },
   };
 }
 
+/** What is read once, and kept up to date by each write. */
+type Known = {
+  conflict: Conflict | undefined;
+  mismatch: Mismatch | undefined;
+  ancestors: readonly Ancestor[];
+  record: HistoryRecord | undefined;
+  isManual: boolean;
+  isAutoRestored: boolean;
+};
+
+function readAll(files: SmallFiles): Known {
+  const ancestors = readAncestorsFile(files);
+  return {
+    conflict: readConflictFile(files),
+    mismatch: readMismatchFile(files),
+    ancestors,
+    record: readHistoryFile(files, ancestors),
+    isManual: files.read('manual') !== undefined,
+    isAutoRestored: isAutoRestored(files),
+  };
+}
+
 /** Returns whether `--backup-auto-restore` has filled a directory. */
-export function isAutoRestored(path: string): boolean {
-  const file = join(path, ORIGIN_NAME);
-  return fs.existsSync(file) && fs.readFileSync(file, 'utf8') === AUTOMATIC_ORIGIN;
+export function isAutoRestored(files: SmallFiles): boolean {
+  return files.read('origin') === AUTOMATIC_ORIGIN;
 }
 
 /** Reads the `conflict` file, if any. @throws NodeFault DirectoryCorrupt, DirectoryNewer */
-export function readConflictFile(path: string): Conflict | undefined {
-  const body = readBody(path, CONFLICT_NAME);
+export function readConflictFile(files: SmallFiles): Conflict | undefined {
+  const body = readBody(files, 'conflict');
   if (body === undefined) return undefined;
   const [, name, peer, history = ''] = CONFLICT_PATTERN.exec(body) ?? [];
   const kind = Object.values(ConflictKind).find((each) => each === name);
   // Ignoring an unreadable file would let a stopped member serve again.
-  if (kind === undefined) throw corruptFault(path, CONFLICT_NAME);
+  if (kind === undefined) throw corruptFault(files, 'conflict');
   return { kind, peer: Number(peer), history: Number.parseInt(history, 16) };
 }
 
-/** Writes the `conflict` file, or removes it. @throws NodeFault DirectoryUnusable */
-function writeConflictFile(path: string, conflict: Conflict | undefined): void {
-  const lines = conflict && [
-    `kind ${conflict.kind}`,
-    `peer ${conflict.peer}`,
-    `history ${formatIncarnation(conflict.history)}`,
-  ];
-  writeLines(path, CONFLICT_NAME, lines ?? []);
-}
-
-/** Reads the `mismatch` file, if any. @throws NodeFault DirectoryCorrupt, DirectoryNewer */
-function readMismatchFile(path: string): Mismatch | undefined {
-  const body = readBody(path, MISMATCH_NAME);
+function readMismatchFile(files: SmallFiles): Mismatch | undefined {
+  const body = readBody(files, 'mismatch');
   if (body === undefined) return undefined;
   const [, after, commit] = MISMATCH_PATTERN.exec(body) ?? [];
-  if (after === undefined) throw corruptFault(path, MISMATCH_NAME);
+  if (after === undefined) throw corruptFault(files, 'mismatch');
   return { afterIndex: Number(after), commitIndex: Number(commit) };
 }
 
 /** Reads the `ancestors` file, oldest first. @throws NodeFault DirectoryCorrupt, DirectoryNewer */
-export function readAncestorsFile(path: string): readonly Ancestor[] {
-  const lines = readBody(path, ANCESTORS_NAME)?.trimEnd().split('\n') ?? [];
+export function readAncestorsFile(files: SmallFiles): readonly Ancestor[] {
+  const lines = readBody(files, 'ancestors')?.trimEnd().split('\n') ?? [];
   return lines.map((line) => {
     const [, history, index] = ANCESTOR_PATTERN.exec(line) ?? [];
-    if (history === undefined) throw corruptFault(path, ANCESTORS_NAME);
+    if (history === undefined) throw corruptFault(files, 'ancestors');
     return { history: Number.parseInt(history, 16), index: Number(index) };
   });
 }
 
-/** Writes the `ancestors` file, or removes it. @throws NodeFault DirectoryUnusable */
-function writeAncestorsFile(path: string, ancestors: readonly Ancestor[]): void {
-  const lines = ancestors.map(
-    ({ history, index }) => `history ${formatIncarnation(history)} index ${index}`,
-  );
-  writeLines(path, ANCESTORS_NAME, lines);
+function lineOf({ history, index }: Ancestor): string {
+  return `history ${formatIncarnation(history)} index ${index}`;
 }
 
-/** Reads the `force-used` file, if any. @throws NodeFault DirectoryCorrupt, DirectoryNewer */
-function readForceUsedFile(path: string): ForceUse | undefined {
-  const isEmpty = fs.statSync(join(path, FORCE_USED_NAME), { throwIfNoEntry: false })?.size === 0;
-  if (isEmpty) return { kind: 'forced', address: undefined };
-  const body = readBody(path, FORCE_USED_NAME);
+function parentOf(ancestors: readonly Ancestor[]): string {
+  return formatIncarnation(ancestors.at(-1)?.history ?? NO_INCARNATION);
+}
+
+/** Ignores the record of an earlier history, which a force by the previous release leaves. */
+function readHistoryFile(
+  files: SmallFiles,
+  ancestors: readonly Ancestor[],
+): HistoryRecord | undefined {
+  const body = readBody(files, 'history');
+  if (body === undefined) return undefined;
+  const [, name, parent, age] = HISTORY_PATTERN.exec(body) ?? [];
+  const origin = ORIGINS.find((each) => each === name);
+  if (origin === undefined) throw corruptFault(files, 'history');
+  return parent === parentOf(ancestors) ? { origin, ageMs: Number(age) } : undefined;
+}
+
+/** Returns how far the WAL was synced, or 0 if that is unknown. A crash may leave the file empty. */
+export function readSyncedFile(files: SmallFiles): LogIndex {
+  return Number(files.read('wal-synced')) || 0;
+}
+
+function readForceUsedFile(files: SmallFiles): ForceUse | undefined {
+  // Release 0.10 left the file empty.
+  if (files.read('force-used') === '') return { kind: 'forced', address: undefined };
+  const body = readBody(files, 'force-used');
   if (body === undefined) return undefined;
   if (body === 'restored\n') return { kind: 'restored' };
   const [, address] = FORCED_AT_PATTERN.exec(body) ?? [];
-  if (address === undefined) throw corruptFault(path, FORCE_USED_NAME);
+  if (address === undefined) throw corruptFault(files, 'force-used');
   return { kind: 'forced', address };
 }
 
 /** Returns the text after the format line, or undefined if there is no such file. */
-function readBody(path: string, name: string): string | undefined {
-  const file = join(path, name);
-  if (!fs.existsSync(file)) return undefined;
-  const text = fs.readFileSync(file, 'utf8');
+function readBody(files: SmallFiles, name: FileName): string | undefined {
+  const text = files.read(name);
+  if (text === undefined) return undefined;
   const [line, format] = FORMAT_PATTERN.exec(text) ?? [];
-  if (line === undefined) throw corruptFault(path, name);
+  if (line === undefined) throw corruptFault(files, name);
   if (Number(format) <= FORMAT_VERSION) return text.slice(line.length);
   const what = `the file has format ${format}, but this release supports format ${FORMAT_VERSION}`;
   const remedy = 'run the release that wrote it, or a newer one';
-  throw new NodeFault(FaultKind.DirectoryNewer, what, { path: file, remedy });
+  throw new NodeFault(FaultKind.DirectoryNewer, what, { path: join(files.path, name), remedy });
 }
 
-function writeLines(path: string, name: string, lines: readonly string[]): void {
-  if (lines.length > 0) {
-    writeFileAtomically(path, name, `format ${FORMAT_VERSION}\n${lines.join('\n')}\n`);
-  } else removeFile(path, name);
+function writeLines(files: SmallFiles, name: FileName, lines: readonly string[] = []): void {
+  const text = `format ${FORMAT_VERSION}\n${lines.join('\n')}\n`;
+  files.write(name, lines.length > 0 ? text : undefined);
 }
 
-function removeFile(path: string, name: string): void {
-  if (!fs.existsSync(join(path, name))) return;
-  fs.rmSync(join(path, name));
-  syncDirectoryNow(path);
-}
-
-function corruptFault(path: string, name: string): NodeFault {
+function corruptFault({ path }: SmallFiles, name: FileName): NodeFault {
   return new NodeFault(FaultKind.DirectoryCorrupt, 'the file cannot be parsed', {
     path: join(path, name),
     remedy: 'compare the members with kvorum diagnose, then move this file away',

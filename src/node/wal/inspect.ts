@@ -4,17 +4,17 @@ import { closeSync, existsSync, openSync, readdirSync, readSync } from 'node:fs'
 import { join } from 'node:path';
 import { type SnapshotMeta, WAL_BLOCK_BYTES } from '../../../include/node.ts';
 import { createSystemDisk, type Disk } from '../disk/disk.ts';
-import { type Recovered, readShortestLog } from './recover.ts';
+import { type ExpectedLog, type Recovered, readShortestLog } from './recover.ts';
 import { decodeSegmentHeader, type LogOwner, ownerOf, segmentSequence } from './segment-header.ts';
 
 /**
  * Returns the log, with at least the entries after `applied`, or undefined if there is no segment.
  *
- * @throws NodeFault LogCorrupt, LogForeign, LogNewer; system errors
+ * @throws NodeFault LogCorrupt, LogForeign, LogMissing, LogNewer; system errors
  */
 export function inspectLog(
   directory: string,
-  owner: LogOwner,
+  owner: ExpectedLog,
   applied: SnapshotMeta,
   disk: Disk = createReadOnlyDisk(),
 ): Recovered | undefined {

@@ -57,8 +57,14 @@ import {
 import { type Segment, updateLastIndexes } from './segments.ts';
 import { Spans } from './spans.ts';
 
+/** What a data directory knows about its log. */
+export type ExpectedLog = LogOwner & {
+  /** A committed entry that the log has had on disk (Wal.syncedIndex). */
+  readonly syncedIndex?: number;
+};
+
 /** The options of recoverLog. */
-export type RecoverOptions = LogOwner &
+export type RecoverOptions = ExpectedLog &
   SuffixOptions & {
     /** The WAL directory, which must exist. */
     readonly directory: string;
@@ -203,9 +209,22 @@ function createLog(options: RecoverOptions): { recovered: Recovered; end: LogEnd
  * Reads as much of a log as recovery needs, and writes nothing.
  *
  * @param names the segments' file names, in order; at least one
- * @throws NodeFault LogCorrupt, LogForeign, LogNewer; system errors
+ * @throws NodeFault LogCorrupt, LogForeign, LogMissing, LogNewer; system errors
  */
 export function readShortestLog(options: ReadOptions, names: readonly string[]): ReadLog {
+  const log = readSuffix(options, names);
+  const { snapshot, entries } = log.recovered;
+  const lastIndex = snapshot.index + entries.length;
+  // The store may be ahead of an intact log, so only the record shows that entries are gone. The
+  // record alone may be of data that the previous release has since replaced.
+  const syncedIndex = Math.min(options.syncedIndex ?? 0, options.applied?.index ?? 0);
+  if (lastIndex >= syncedIndex) return log;
+  const what = `the WAL is an older copy: it ends at entry ${lastIndex}, but had entry ${syncedIndex}`;
+  const where = { path: options.directory, remedy: LOST_LOG_REMEDY };
+  throw new NodeFault(FaultKind.LogMissing, what, where);
+}
+
+function readSuffix(options: ReadOptions, names: readonly string[]): ReadLog {
   for (const suffix of suffixesToTry(options, names)) {
     const log = readLog(options, names, suffix);
     if (log !== undefined) return log;

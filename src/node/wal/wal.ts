@@ -117,6 +117,7 @@ export class Wal {
   #inFlight: Group | undefined;
   #ticket = 0;
   #syncedTicket = 0;
+  #syncedIndex: LogIndex;
   #pendingBytes = 0;
   /** The segment whose deletion is in flight. */
   #removing: Segment | undefined;
@@ -149,6 +150,7 @@ export class Wal {
     this.#offset = end.offset;
     this.#allocatedBytes = end.allocatedBytes;
     this.#nextGroup = end.nextGroup;
+    this.#syncedIndex = hardState.commit;
     this.#written = { ...contents };
     this.#appended = { ...contents };
     this.#removeSegments();
@@ -162,6 +164,11 @@ export class Wal {
   /** The last index appended, synced or not. */
   get lastIndex(): LogIndex {
     return this.#appended.lastIndex;
+  }
+
+  /** The last entry that is on disk and recorded there as committed. The log never loses it. */
+  get syncedIndex(): LogIndex {
+    return this.#syncedIndex;
   }
 
   /** The index after which the log starts. */
@@ -424,6 +431,7 @@ export class Wal {
     this.#nextGroup += 1;
     this.#pendingBytes -= group.payloadBytes;
     if (group.lastIndex >= 0) this.#written.lastIndex = group.lastIndex;
+    this.#syncedIndex = Math.min(this.#written.hardState.commit, this.#written.lastIndex);
     updateLastIndexes(this.#segments, group.supersedesFrom, group.lastIndex);
     if (group.base !== undefined) this.#written.base = group.base;
     const { path } = this.#segments.at(-1)!;

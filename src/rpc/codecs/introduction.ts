@@ -10,7 +10,9 @@ import {
   INCARNATION_MAX,
   type Incarnation,
   type Introduction,
+  ORIGINS,
   Relation,
+  type Tenure,
 } from '../../../include/node.ts';
 import { FrameType } from '../../../include/rpc.ts';
 import type { BodyReader } from '../frames/body-reader.ts';
@@ -74,6 +76,31 @@ export const CLUSTER_IDS = f.record<ClusterIds>({
   bornId: f.id64('born id', 'For a restored cluster, the id that its member list implies; else 0'),
 });
 
+export const TENURE = f.record<Tenure>({
+  origin: f.convert(
+    f.choice<number>(
+      'origin',
+      ORIGINS.length - 1,
+      ORIGINS.map((name, at) => `${at} ${name}`).join(', '),
+    ),
+    (position) => ORIGINS[position]!,
+    (origin) => ORIGINS.indexOf(origin),
+  ),
+  workedMs: f.u64('worked', 'Milliseconds for which the cluster has kept working; 0 if it is down'),
+  ageMs: f.u64('age', 'Milliseconds that have certainly passed since the history began'),
+});
+
+/**
+ * Returns an introduction in the form that a peer can read. One that knows no tenure stops for any
+ * restore that is marked as manual, so a restore that could replace nothing leaves out the mark.
+ */
+export function introductionFor(own: Introduction, readsTenure: boolean): Introduction {
+  if (readsTenure) return own;
+  const { tenure, evidence, ...rest } = own;
+  const isUnproven = tenure?.origin === 'restored' && tenure.ageMs === 0;
+  return { ...rest, evidence: { ...evidence, isManual: evidence.isManual && !isUnproven } };
+}
+
 /** Writes an INTRODUCE frame. */
 export function writeIntroduction(writer: FrameWriter, introduction: Introduction): void {
   writer.begin(FrameType.Introduce, 0);
@@ -89,10 +116,12 @@ export function putIntroduction(writer: FrameWriter, introduction: Introduction)
   INTRODUCTION.put(writer, introduction);
   EVIDENCE.put(writer, introduction.evidence);
   CLUSTER_IDS.put(writer, introduction.ids);
+  if (introduction.tenure !== undefined) TENURE.put(writer, introduction.tenure);
 }
 
 /** Reads the rest of an open body as an introduction. @throws KvorumError FrameMalformed */
 export function readIntroduction(body: BodyReader): Introduction {
-  const introduction = INTRODUCTION.read(body);
-  return { ...introduction, evidence: EVIDENCE.read(body), ids: CLUSTER_IDS.read(body) };
+  const head = INTRODUCTION.read(body);
+  const introduction = { ...head, evidence: EVIDENCE.read(body), ids: CLUSTER_IDS.read(body) };
+  return body.leftBytes === 0 ? introduction : { ...introduction, tenure: TENURE.read(body) };
 }

@@ -142,4 +142,8 @@ export type Introducer = {
     address: string,
     findings?: Findings,
   ) => void;
+  /** Returns whether this member is about to begin a history, and so must know who dials it. */
+  readonly isBeginning: () => boolean;
+  /** Receives the introduction of a caller that does not know this member's cluster id. */
+  readonly receiveStranger: (peerId: NodeId, introduction: Introduction, address: string) => void;
 };

@@ -5,11 +5,19 @@
  *
  * A restore changes the cluster id, and may change the node ids. A member that is refused therefore
  * dials again under a successor id, which only a descendant of its history recognizes. Any other
- * node discloses nothing.
+ * node discloses nothing. One that is about to begin a history still needs the caller's
+ * introduction, so it sends a blank one.
  */
 
 import { crc32 } from 'node:zlib';
-import { type Ancestor, type Incarnation, NO_NODE } from '../../../include/node.ts';
+import {
+  type Ancestor,
+  type Incarnation,
+  type Introduction,
+  NO_INCARNATION,
+  NO_NODE,
+  Relation,
+} from '../../../include/node.ts';
 import {
   ErrorCode,
   FrameType,
@@ -63,6 +71,14 @@ export function isMistakenId({ nodeId }: Hello, cause: unknown): cause is Kvorum
   );
 }
 
+/** What a refusal needs from its server. */
+export type Refuser = {
+  readonly introducer: Introducer;
+  readonly clock: Clock;
+  /** Returns an introduction in the form that the caller can read. */
+  readonly adapt: (own: Introduction, hello: Hello) => Introduction;
+};
+
 /**
  * Sends this member's introduction, and refuses the connection with `error` after the reply.
  *
@@ -72,18 +88,70 @@ export function compareAndRefuse(
   connection: Connection,
   hello: Hello,
   error: KvorumError,
-  { introducer, clock }: { readonly introducer: Introducer; readonly clock: Clock },
+  refuser: Refuser,
+): void {
+  const { introducer } = refuser;
+  const findings = { isListedUnderOtherId: error.code === ErrorCode.NodeMismatch };
+  refuseAfterReply(
+    connection,
+    hello,
+    error,
+    refuser,
+    introducer.introduce(hello.nodeId),
+    (theirs) =>
+      introducer.compareHistories(hello.nodeId, theirs, false, addressOf(connection), findings),
+  );
+}
+
+/** As compareAndRefuse, for a caller of another cluster, which learns nothing about this one. */
+export function questionAndRefuse(
+  connection: Connection,
+  hello: Hello,
+  error: KvorumError,
+  refuser: Refuser,
+): void {
+  refuseAfterReply(connection, hello, error, refuser, blankIntroduction(hello), (theirs) =>
+    refuser.introducer.receiveStranger(hello.nodeId, theirs, addressOf(connection)),
+  );
+}
+
+function refuseAfterReply(
+  connection: Connection,
+  hello: Hello,
+  error: KvorumError,
+  { clock, adapt }: Refuser,
+  own: Introduction,
+  onReply: (theirs: Introduction) => void,
 ): void {
   checkTlsRole(hello, connection.accepted, { tls: connection.portTls });
   const timer = clock.after(PEER_SILENCE_MAX_MS, () => connection.reject(error));
   connection.onClose = () => timer.cancel();
   connection.onFrame = (_connection, type, _id, buffer, start, end) => {
-    if (type === FrameType.Introduce) {
-      const theirs = decodeIntroduction(buffer, start, end);
-      const findings = { isListedUnderOtherId: error.code === ErrorCode.NodeMismatch };
-      introducer.compareHistories(hello.nodeId, theirs, false, addressOf(connection), findings);
-    }
+    if (type === FrameType.Introduce) onReply(decodeIntroduction(buffer, start, end));
     connection.reject(error);
   };
-  writeIntroduction(connection.writer, introducer.introduce(hello.nodeId));
+  writeIntroduction(connection.writer, adapt(own, hello));
+}
+
+function blankIntroduction({ clusterId }: Hello): Introduction {
+  return {
+    incarnation: NO_INCARNATION,
+    cluster: NO_INCARNATION,
+    recorded: NO_INCARNATION,
+    isRejoining: false,
+    isUpgraded: false,
+    evidence: {
+      commitIndex: 0,
+      commitTerm: 0,
+      generation: 0,
+      relation: Relation.Unknown,
+      hasMajority: false,
+      isBlank: true,
+      isStopped: false,
+      isManual: false,
+      ancestors: [],
+    },
+    ids: { clusterId, bornId: 0n },
+    tenure: { origin: 'bootstrapped', workedMs: 0, ageMs: 0 },
+  };
 }

@@ -42,7 +42,7 @@ import type { Clock, Timer } from '../../base/clock.ts';
 import { Histogram } from '../../base/metrics.ts';
 import type { Random } from '../../base/random.ts';
 import { decodeStamp, writePing } from '../codecs/connection.ts';
-import { writeIntroduction } from '../codecs/introduction.ts';
+import { introductionFor, writeIntroduction } from '../codecs/introduction.ts';
 import { decodeMessageBetween, isMessageType, writeMessage } from '../codecs/raft.ts';
 import { writeReport } from '../codecs/report.ts';
 import { malformed } from '../frames/body-reader.ts';
@@ -220,7 +220,8 @@ export class PeerLink {
   introduce(): void {
     const { introducer, peerId } = this.#options;
     if (introducer === undefined || !this.#isOnline) return;
-    writeIntroduction(this.#connection!.writer, introducer.introduce(peerId));
+    const connection = this.#connection!;
+    respond(connection, introducer.introduce(peerId), connection.hello!.introduction!);
   }
 
   /** Closes the connection, so that the link dials again and repeats the handshake. */
@@ -343,7 +344,7 @@ export class PeerLink {
       introducer.receiveIntroduction(peerId, introduction, true, this.#remote);
     } catch (cause) {
       // The peer may not know this member's address, and would never learn why it is refused.
-      writeIntroduction(connection.writer, own);
+      respond(connection, own, introduction);
       throw cause;
     }
   }
@@ -351,7 +352,7 @@ export class PeerLink {
   #compareHistories(connection: Connection, received: Introduction, alias?: Alias): void {
     const { introducer, peerId } = this.#options;
     if (introducer === undefined) return;
-    writeIntroduction(connection.writer, introducer.introduce(peerId));
+    respond(connection, introducer.introduce(peerId), received);
     const findings = { isInPlace: alias?.asksForSuccessor === true };
     introducer.compareHistories(peerId, received, true, this.#remote, findings);
   }
@@ -461,4 +462,9 @@ export class PeerLink {
   #nowMicros(): number {
     return Math.round(this.#options.clock.nowMs() * 1000);
   }
+}
+
+/** Sends an introduction in the form of the one that the peer has sent. */
+function respond({ writer }: Connection, own: Introduction, received: Introduction): void {
+  writeIntroduction(writer, introductionFor(own, received.tenure !== undefined));
 }

@@ -15,7 +15,12 @@
 import type { Duplex } from 'node:stream';
 import { LIMITS, type Limits } from '../../../include/limits.ts';
 import type { Log } from '../../../include/log.ts';
-import { type CoreMessage, NO_NODE, type NodeId } from '../../../include/node.ts';
+import {
+  type CoreMessage,
+  type Introduction,
+  NO_NODE,
+  type NodeId,
+} from '../../../include/node.ts';
 import {
   CLIENTS_QUEUED_BYTES_MAX,
   CloseReason,
@@ -34,11 +39,12 @@ import {
   PROTOCOL_VERSION,
   type Redirect,
   type RelayedClient,
+  supports,
 } from '../../../include/rpc.ts';
 import type { Clock, Timer } from '../../base/clock.ts';
 import type { PortTls } from '../../tls/member-tls.ts';
 import { writeHello, writeRedirect } from '../codecs/connection.ts';
-import { decodeIntroduction } from '../codecs/introduction.ts';
+import { decodeIntroduction, introductionFor } from '../codecs/introduction.ts';
 import { decodeMessageBetween, writeMessage } from '../codecs/raft.ts';
 import { decodeReport, isReportType } from '../codecs/report.ts';
 import type { FlushQueue } from '../frames/flush-queue.ts';
@@ -55,7 +61,12 @@ import {
   SNAPSHOT_RECEIVER_LIMITS,
   withRequestLimit,
 } from './limits.ts';
-import { compareAndRefuse, isMistakenId } from './mistaken-peer.ts';
+import {
+  compareAndRefuse,
+  isMistakenId,
+  questionAndRefuse,
+  type Refuser,
+} from './mistaken-peer.ts';
 import { PeerSlots } from './peer-slots.ts';
 import { Port } from './port.ts';
 import { ConnectionQuota, type ConnectionsMax } from './quota.ts';
@@ -347,9 +358,12 @@ export class Server {
       try {
         this.#admit(connection, hello);
       } catch (cause) {
-        if (!this.#comparesHistories(hello) || !isMistakenId(hello, cause)) throw cause;
-        const { introducer, clock } = this.#options;
-        return compareAndRefuse(connection, hello, cause, { introducer: introducer!, clock });
+        if (!this.#comparesHistories(hello)) throw cause;
+        const refuser = this.#refuser;
+        if (isMistakenId(hello, cause)) return compareAndRefuse(connection, hello, cause, refuser);
+        const isStranger = cause instanceof KvorumError && cause.code === ErrorCode.ClusterMismatch;
+        if (!isStranger || !refuser.introducer.isBeginning()) throw cause;
+        return questionAndRefuse(connection, hello, cause, refuser);
       }
       this.#acceptHello(connection, hello);
     };
@@ -414,19 +428,28 @@ export class Server {
 
   /** Shows the actual cluster id in an introduction, and closes. */
   #refuseFormerMember(connection: Connection, hello: Hello): void {
-    const { introducer, clock } = this.#options;
     const detail =
       `node ${hello.nodeId} has a data directory that ` +
       'does not belong to this restored cluster';
     const error = new KvorumError(ErrorCode.ClusterMismatch, detail);
-    compareAndRefuse(connection, hello, error, { introducer: introducer!, clock });
+    compareAndRefuse(connection, hello, error, this.#refuser);
   }
+
+  get #refuser(): Refuser {
+    const { introducer, clock } = this.#options;
+    return { introducer: introducer!, clock, adapt: this.#adapt };
+  }
+
+  readonly #adapt = (own: Introduction, { version }: Hello): Introduction => {
+    const { protocolVersion = PROTOCOL_VERSION } = this.#options;
+    return introductionFor(own, supports(Math.min(version, protocolVersion), 'tenure'));
+  };
 
   #acceptHello(connection: Connection, hello: Hello): void {
     const { clusterId, nodeId, limits = LIMITS, introducer } = this.#options;
     connection.hello = hello;
     const { protocolVersion: version = PROTOCOL_VERSION, lineage } = this.#options;
-    const isPeer = hello.role === ConnectionRole.Peer;
+    const own = hello.role === ConnectionRole.Peer && introducer?.introduce(hello.nodeId);
     writeHello(connection.writer, {
       version,
       role: hello.role,
@@ -434,7 +457,7 @@ export class Server {
       clusterId: hello.clusterId === 0n ? 0n : clusterId,
       nodeId,
       targetId: hello.nodeId,
-      ...(isPeer && introducer && { introduction: introducer.introduce(hello.nodeId) }),
+      ...(own && { introduction: this.#adapt(own, hello) }),
       ...(hello.role === ConnectionRole.Client && lineage && { lineage: lineage() }),
     });
     switch (hello.role) {

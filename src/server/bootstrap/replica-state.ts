@@ -19,6 +19,7 @@ import {
   unusableFault,
   writeFileAtomically,
 } from '../../node/start/directory-files.ts';
+import { MEMBER_FILES } from '../../node/start/directory-table.ts';
 import { asideName } from '../../node/start/incarnation-file.ts';
 import { formatLine, readVersionedFile, type VersionedFile } from './versioned-file.ts';
 
@@ -27,23 +28,6 @@ export type ReplicaState = 'member' | 'removed';
 
 const FILE: VersionedFile = { name: 'replica', version: 1 };
 const REMOVED_PATTERN = /^removed\n(?:moving (set-aside-[0-9TZ-]+)\n)?$/;
-
-/** What a member leaves in its directory. Anything else there is not moved. */
-export const MEMBER_FILES: readonly string[] = [
-  'identity',
-  'incarnation',
-  'conflict',
-  'mismatch',
-  'ancestors',
-  'manual',
-  'promise',
-  'origin',
-  'timeline',
-  'events',
-  'wal',
-  'store',
-  'store.incoming',
-];
 
 /**
  * Returns undefined if there is no file. Data is never moved because of a corrupt one.

@@ -40,6 +40,7 @@ import { locationOfMap } from '../../kvstore/snapshots/restore.ts';
 import { openStore } from '../../kvstore/store.ts';
 import { describeFullLeases, describeFullQuota, leaseCountMax } from '../../model/capacity.ts';
 import { firstConfiguration } from '../../node/peers/roster.ts';
+import { smallFilesOf } from '../../node/start/directory-files.ts';
 import { restoreDirectory, restoredClusterId } from '../../node/start/restore.ts';
 import { isAutoRestored, ORIGIN_NAME } from '../../node/start/standing-files.ts';
 import { newClusterOf } from '../discovery/new-cluster.ts';
@@ -278,7 +279,7 @@ export async function checkOrigin(dataDir: string, nodeDir: string): Promise<voi
  */
 export async function checkLeftover(aside: Aside, nodeDir: string): Promise<void> {
   const origin = join(nodeDir, ORIGIN_NAME);
-  if (!existsSync(origin) || isAutoRestored(nodeDir)) return;
+  if (!existsSync(origin) || isAutoRestored(smallFilesOf(nodeDir))) return;
   // An operator may have deleted or truncated the leftover to free its space.
   const database = await inspectDatabase(aside.database).catch(() => undefined);
   if (database === undefined) return;

@@ -1,13 +1,10 @@
 /** An in-memory data directory: the WAL, the store and the metadata files. It survives restarts. */
 
-import type { Ancestor, Conflict, Mismatch, NodeId } from '../../../include/node.ts';
-import type {
-  ForceUse,
-  OwnIncarnation,
-  StopPosition,
-} from '../../node/standing/own-incarnation.ts';
+import type { NodeId } from '../../../include/node.ts';
+import type { OwnIncarnation, StopPosition } from '../../node/standing/own-incarnation.ts';
 import type { DataDirectory } from '../../node/start/data-directory.ts';
-import type { openStandingFiles } from '../../node/start/standing-files.ts';
+import { DATA_FILES, type FileName, type SmallFiles } from '../../node/start/directory-table.ts';
+import { openStandingFiles } from '../../node/start/standing-files.ts';
 import type { FaultDisk } from './fault-disk.ts';
 import type { MemoryLocation } from './memory-base.ts';
 
@@ -16,11 +13,8 @@ type MetadataFiles = {
   holdsIncarnations?: boolean;
   promisedMs: number;
   own: OwnIncarnation | undefined;
-  conflict?: Conflict | undefined;
-  mismatch?: Mismatch | undefined;
-  ancestors?: readonly Ancestor[];
-  isManual?: boolean;
-  forceUse?: ForceUse | undefined;
+  /** The small files that the production code reads and writes as text. */
+  texts: Readonly<Partial<Record<FileName, string | undefined>>>;
   bornId?: bigint;
   stop?: StopPosition | undefined;
 };
@@ -34,7 +28,7 @@ export type DirectoryImage = {
 
 /** The image of a directory in which no member has run. */
 export const EMPTY_IMAGE: DirectoryImage = {
-  metadata: { hasIdentity: false, promisedMs: 0, own: undefined },
+  metadata: { hasIdentity: false, promisedMs: 0, own: undefined, texts: {} },
   log: new Map(),
   store: undefined,
 };
@@ -58,6 +52,15 @@ export class SimDirectory {
     return this.#metadata.own;
   }
 
+  /** The small files that the directory holds now. */
+  get files(): SmallFiles {
+    const metadata = this.#metadata;
+    const write = (name: FileName, text: string | undefined): void => {
+      metadata.texts = { ...metadata.texts, [name]: text };
+    };
+    return { path: this.#path, read: (name) => metadata.texts[name], write, overwrite: write };
+  }
+
   /** Copies the directory as a killed process would leave it. */
   save(): DirectoryImage {
     const log = new Map(this.#disk.paths().map((path) => [path, this.#disk.contentOf(path)]));
@@ -75,7 +78,8 @@ export class SimDirectory {
     this.#metadata = { ...metadata };
   }
 
-  open(): DataDirectory {
+  /** @param files replaces the small files, for example to make their writes fail */
+  open(files: SmallFiles = this.files): DataDirectory {
     const path = this.#path;
     const metadata = this.#metadata;
     const { stop } = metadata;
@@ -98,7 +102,7 @@ export class SimDirectory {
       saveFormat: () => {
         metadata.holdsIncarnations = true;
       },
-      ...standingFilesOf(metadata),
+      ...openStandingFiles(files),
       bornId: metadata.bornId,
       saveBornId: (bornId) => {
         metadata.bornId = bornId;
@@ -121,10 +125,9 @@ export class SimDirectory {
         metadata.stop = undefined;
       },
       setAside: (own) => {
-        this.load({
-          ...EMPTY_IMAGE,
-          metadata: { promisedMs: metadata.promisedMs, hasIdentity: false, own },
-        });
+        for (const name of DATA_FILES) this.files.write(name, undefined);
+        const { promisedMs, texts } = this.#metadata;
+        this.load({ ...EMPTY_IMAGE, metadata: { promisedMs, hasIdentity: false, own, texts } });
         this.onSetAside();
         return `${path}/set-aside`;
       },
@@ -133,31 +136,4 @@ export class SimDirectory {
       },
     };
   }
-}
-
-/** The counterpart of node/start/standing-files.ts. */
-function standingFilesOf(metadata: MetadataFiles): ReturnType<typeof openStandingFiles> {
-  return {
-    conflict: () => metadata.conflict,
-    saveConflict: (conflict) => {
-      metadata.conflict = conflict;
-    },
-    mismatch: () => metadata.mismatch,
-    saveMismatch: (mismatch) => {
-      metadata.mismatch = mismatch;
-    },
-    ancestors: () => metadata.ancestors ?? [],
-    saveAncestors: (ancestors) => {
-      metadata.ancestors = ancestors;
-    },
-    isManual: () => metadata.isManual ?? false,
-    saveManual: (isManual) => {
-      metadata.isManual = isManual;
-    },
-    isAutoRestored: () => false,
-    forceUse: () => metadata.forceUse,
-    saveForceUse: (use) => {
-      metadata.forceUse = use;
-    },
-  };
 }

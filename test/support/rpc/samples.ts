@@ -9,6 +9,7 @@ import {
   ANCESTORS_MAX,
   CoreMessageType,
   MessageType,
+  ORIGINS,
   type Relation,
 } from '../../../include/node.ts';
 import {
@@ -208,6 +209,13 @@ const connectionFrames: Sample<unknown>[] = [
         })),
       },
       ids: { clusterId: BigInt(random.below(2 ** 32)), bornId: BigInt(random.below(2 ** 32)) },
+      ...(random.below(2) === 0 && {
+        tenure: {
+          origin: ORIGINS[random.below(ORIGINS.length)],
+          workedMs: random.below(2 ** 32),
+          ageMs: random.below(2 ** 32),
+        },
+      }),
     }),
     decode: decodeIntroduction,
     write: (writer, _id, introduction) => writeIntroduction(writer, introduction),

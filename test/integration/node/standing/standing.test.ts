@@ -411,6 +411,40 @@ for (const hasRestarted of [false, true]) {
   });
 }
 
+/** Writes until the store has flushed, stops a member, and puts back the WAL from before. */
+async function rollWalBack(cluster, id) {
+  const wal = join(cluster.directoryOf(id), 'wal');
+  cpSync(wal, `${wal}.night`, { recursive: true });
+  const { wal: running, directory } = memberOf(cluster, id).options;
+  const { lastIndex } = running;
+  const client = cluster.client([0]);
+  await until(async () => (await client.put('k', 'new')) && directory.syncedIndex() > lastIndex);
+  await stop(cluster, id);
+  rmSync(wal, { recursive: true });
+  renameSync(`${wal}.night`, wal);
+}
+
+t.test('a sole member whose WAL is a copy from the same run starts only if forced', async (t) => {
+  const cluster = await GrowingCluster.start(t);
+  await cluster.client([0]).put('k', 'old');
+  await rollWalBack(cluster, 0);
+  const fault = { kind: FaultKind.LogMissing, message: /the WAL is an older copy: it ends at/ };
+  await t.rejects(cluster.startNode(0), fault);
+  await cluster.startNode(0, { ...FORCE, acceptsDataLoss: true });
+  t.equal(await read(cluster, 0, 'k'), 'new');
+});
+
+t.test('a member of a cluster sets such a WAL aside, and rejoins', async (t) => {
+  const cluster = await startThree(t);
+  const { incarnation } = memberOf(cluster, 2).cluster.standing.own;
+  await rollWalBack(cluster, 2);
+  await cluster.startNode(2);
+  t.not(memberOf(cluster, 2).cluster.standing.own.incarnation, incarnation);
+  t.match(readdirSync(cluster.directoryOf(2)).join(), 'set-aside');
+  await untilAdmitted(cluster, ALL);
+  t.equal(await read(cluster, 2, 'k'), 'new');
+});
+
 t.test('an empty directory is never forced', async (t) => {
   const cluster = await startThree(t);
   await stop(cluster, 0, 1);

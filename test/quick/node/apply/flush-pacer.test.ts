@@ -33,6 +33,7 @@ function start(bytesPerMs: number, fixedMs = 0, flushBudgetBytesMin?: number) {
     });
   };
   const pacer = new FlushPacer({
+    onFlushed: () => {},
     store: { flushIfDue, unflushedBytes: () => state.unflushedBytes, lastCommitMs: () => 0 },
     clock,
     interval: { dueMs: () => FLUSH_MS, flushBegan: () => {}, dataRemoved: () => {} },

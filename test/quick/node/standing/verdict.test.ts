@@ -1,48 +1,61 @@
-/** Which of two histories with one cluster id gives way, and when two members differ at all. */
+/** Which of two histories gives way, and when two members differ at all. */
 
+import { readFileSync } from 'node:fs';
 import t from 'tap';
 import { Relation } from '../../../../include/node.ts';
 import { generationOf } from '../../../../src/node/standing/evidence.ts';
 import { areForeign } from '../../../../src/node/standing/introductions.ts';
-import { judgeRival, Verdict } from '../../../../src/node/standing/verdict.ts';
+import { judgeRival, mustWaitFor, RULES, Verdict } from '../../../../src/node/standing/verdict.ts';
+import { introductionFor } from '../../../../src/rpc/codecs/introduction.ts';
 import { PLAIN_INTRODUCTION } from '../../../support/rpc/introduction.ts';
 
 const { Continue, Rejoin, Rival, Superseded } = Verdict;
 
 /** Returns the introduction of a member with data that lists its peer and has no majority. */
-function side(cluster, evidence = {}, more = {}) {
-  const plain = { ...PLAIN_INTRODUCTION, incarnation: cluster * 10, cluster };
-  return { ...plain, ...more, evidence: { ...plain.evidence, commitIndex: 9, ...evidence } };
+function side(cluster, facts = {}, more = {}) {
+  const { origin = 'bootstrapped', workedMs = 0, ageMs = 0, recorded = 0, ...rest } = facts;
+  const { clusterId = 1n, ...evidence } = rest;
+  const plain = { ...PLAIN_INTRODUCTION, incarnation: cluster * 10, cluster, recorded };
+  return {
+    ...plain,
+    ...more,
+    evidence: { ...plain.evidence, commitIndex: 9, ...evidence },
+    ids: { clusterId, bornId: clusterId === 1n ? 0n : 1n },
+    tenure: { origin, workedMs, ageMs },
+  };
 }
 
-const serving = { hasMajority: true };
+const serving = { hasMajority: true, workedMs: 1_000, ageMs: 60_000 };
+const keptWorking = { ...serving, workedMs: 600_000 };
 const blank = { isBlank: true };
 const unlisted = { relation: Relation.Unknown };
-const forced = { relation: Relation.Removed, ancestors: [{ history: 1, index: 5 }] };
-
-const sole = {};
-const several = { hasSeveralVoters: true };
-const inPlace = { isInMembersPlace: true };
-const outnumbered = { ...several, isOutnumbered: true };
-const claimed = { ...several, isInPeersCluster: true, isRestored: false };
-const grown = { ...serving, generation: 10 };
+const recorded = { recorded: 77 };
+const descendant = { relation: Relation.Removed, ancestors: [{ history: 1, index: 5 }] };
+const forced = { ...descendant, origin: 'forced', isManual: true };
+const restored = { ...forced, origin: 'restored', clusterId: 2n };
+const automatic = { ...descendant, origin: 'auto-restored', clusterId: 2n };
+const grown = { ...serving, ...recorded, generation: 10 };
 const initial = { ...serving, generation: 6 };
-const restored = { isAcrossRestore: true };
-const automatic = { ...claimed, ...restored, isRestored: true, isAutoRestored: true };
-const manual = { ...restored, isRestored: true };
-const byOperator = { ...forced, isManual: true };
-const seeded = { ancestors: [{ history: 3, index: 5 }] };
-const twiceSeeded = { ancestors: [...seeded.ancestors, { history: 4, index: 7 }] };
-const provisional = { ...restored, isProvisional: true };
+const seeded = { ancestors: [{ history: 3, index: 5 }], origin: 'restored', clusterId: 2n };
+const twiceSeeded = { ...seeded, ancestors: [...seeded.ancestors, { history: 4, index: 7 }] };
 
-// Each side has its evidence, what it knows of the meeting, and the expected verdict.
+const sole = { contact: 'calls', voters: 'one', stage: 'running' };
+const several = { ...sole, voters: 'several' };
+const inPlace = { ...several, contact: 'in-place' };
+const outnumbered = { ...several, voters: 'outnumbered' };
+const claimed = { ...several, isClaimed: true };
+const beginning = { ...sole, stage: 'beginning' };
+const underOtherId = { ...several, contact: 'calls-other' };
+const provisional = { ...several, isProvisional: true };
+
+// Each side has its introduction, what it knows of the meeting, and the expected verdict.
 const meetings = {
   'a wiped founder with writes meets a former peer': [
-    [serving, several, Continue],
+    [{ ...serving, ...recorded }, several, Continue],
     [{ ...serving, ...unlisted }, sole, Rival],
   ],
   'a wiped founder meets a peer without a majority': [
-    [{}, several, Continue],
+    [recorded, several, Continue],
     [{ ...serving, ...unlisted }, sole, Rival],
   ],
   'a wiped founder has stored nothing': [
@@ -58,8 +71,8 @@ const meetings = {
     [{ ...serving, ...unlisted }, several, Continue],
   ],
   'a forgotten sole voter answers a cluster that is holding an election': [
-    [{}, { ...several, ...inPlace }, Continue],
-    [serving, sole, Continue],
+    [recorded, inPlace, Continue],
+    [{ ...serving, ...recorded }, sole, Continue],
   ],
   'a survivor meets a new cluster without writes': [
     [{}, outnumbered, Continue],
@@ -67,19 +80,23 @@ const meetings = {
   ],
   'a working majority lists a member of a cluster without writes under another id': [
     [serving, several, Continue],
-    [{ ...serving, ...blank }, { ...several, isListedUnderOtherId: true }, Rival],
+    [{ ...serving, ...blank }, underOtherId, Rival],
   ],
   'a survivor lists a member of a cluster without writes under another id': [
     [{}, several, Continue],
-    [{ ...serving, ...blank }, { ...several, isListedUnderOtherId: true }, Rejoin],
+    [{ ...serving, ...blank }, underOtherId, Rejoin],
   ],
   'a member without writes meets a new cluster': [
     [blank, several, Rejoin],
     [{ ...serving, ...blank }, several, Continue],
   ],
-  'two sole voters meet': [
-    [serving, sole, Rival],
-    [serving, sole, Rival],
+  'two sole voters have had a member in the place of each other': [
+    [grown, sole, Continue],
+    [{ ...initial, ...recorded }, sole, Rival],
+  ],
+  "a new cluster lists a sole voter's address": [
+    [serving, sole, Continue],
+    [{ ...serving, ...seeded }, several, Continue],
   ],
   'two majorities of several voters meet': [
     [serving, several, Continue],
@@ -91,111 +108,98 @@ const meetings = {
   ],
   'each of two majorities has recorded a member of the other': [
     [grown, claimed, Continue],
-    [initial, claimed, Rival],
+    [{ ...initial, ...recorded }, claimed, Rival],
   ],
   'both have changed their members equally often': [
     [grown, claimed, Continue],
     [grown, claimed, Continue],
   ],
   'an automatically restored minority with writes meets the majority': [
-    [grown, { ...several, ...restored }, Continue],
-    [{ ...forced, ...initial }, automatic, Rival],
+    [grown, several, Continue],
+    [{ ...automatic, ...initial }, claimed, Rival],
   ],
   'the old site returns to a cluster that an operator has restored': [
-    [grown, { ...several, ...restored }, Continue],
-    [{ ...forced, ...initial }, { ...automatic, isAutoRestored: false }, Continue],
-  ],
-  "an automatically restored minority's backup had an ancestor of its own": [
-    [{ ...grown, ...seeded }, { ...several, ...restored, isRestored: true }, Continue],
-    [{ ...initial, ancestors: [...seeded.ancestors, ...forced.ancestors] }, automatic, Rival],
-  ],
-  'wiped founders restore the file again, which names two histories': [
-    [{ ...grown, ...twiceSeeded }, { ...several, isRestored: true }, Continue],
-    [{ ...initial, ...twiceSeeded }, { ...claimed, isRestored: true }, Rival],
+    [grown, several, Continue],
+    [{ ...restored, ...initial }, claimed, Continue],
   ],
   'a cluster that was forced after a restore is dialled by a repetition of that restore': [
-    [{ ...grown, ...seeded }, { ...several, isRestored: true }, Continue],
-    [{ ...initial, ...twiceSeeded }, { ...claimed, isRestored: true }, Continue],
+    [{ ...grown, ...seeded }, several, Continue],
+    [{ ...initial, ...twiceSeeded, origin: 'forced' }, claimed, Continue],
   ],
   'wiped founders of a restored cluster found another': [
-    [{ ...grown, ...seeded }, { ...several, ...restored, isRestored: true }, Continue],
-    [initial, { ...claimed, ...restored }, Rival],
+    [{ ...grown, ...seeded }, several, Continue],
+    [initial, claimed, Rival],
   ],
-  // A copy that was forced from that restore before its first leader shows the same evidence.
   'wiped founders restore the file from which their cluster was created': [
-    [{ ...grown, ...seeded }, { ...several, isRestored: true }, Continue],
-    [{ ...initial, ...seeded }, { ...claimed, isRestored: true }, Rival],
+    [{ ...grown, ...seeded }, several, Continue],
+    [{ ...initial, ...seeded }, claimed, Rival],
   ],
-  'the old site returns to a cluster that was forced with a new member list': [
+  'the old site returns to a forced cluster': [
     [grown, several, Continue],
-    [{ ...forced, ...initial }, { ...claimed, isRestored: true }, Continue],
+    [{ ...forced, ...initial }, claimed, Continue],
   ],
   'a minority with writes meets a majority without any': [
     [{ ...grown, ...blank }, several, Rejoin],
     [initial, claimed, Continue],
-  ],
-  'a forced cluster is dialled by a copy of its ancestor': [
-    [{ ...grown, ...seeded }, several, Continue],
-    [{ ...initial, ...seeded }, claimed, Continue],
   ],
   'neither side has a majority': [
     [{}, outnumbered, Continue],
     [{}, sole, Continue],
   ],
   'an old member finds the forced cluster in place of a member': [
-    [{}, { ...several, ...inPlace }, Superseded],
+    [recorded, inPlace, Superseded],
     [{ ...serving, ...forced }, sole, Continue],
   ],
   'the forced member did not know the old one': [
-    [{}, { ...several, ...inPlace }, Superseded],
+    [recorded, inPlace, Superseded],
     [{ ...serving, ...forced, ...unlisted }, sole, Continue],
   ],
   'a member is forced beside a working majority': [
-    [serving, { ...several, ...inPlace }, Continue],
-    [forced, sole, Rival],
+    [{ ...serving, ...recorded }, inPlace, Continue],
+    [forced, beginning, Rival],
   ],
-  'both the old and the forced cluster work': [
-    [serving, { ...several, ...inPlace }, Superseded],
+  'the old cluster has kept working, and so does the forced one': [
+    [{ ...keptWorking, ...recorded }, inPlace, Superseded],
     [{ ...serving, ...forced }, sole, Continue],
   ],
   'the old cluster returns during an election of its successor': [
-    [serving, { ...several, ...inPlace }, Continue],
+    [{ ...serving, ...recorded }, inPlace, Continue],
     [forced, several, Continue],
   ],
   'a forced copy dials the cluster that it was taken from': [
-    [serving, several, Continue],
-    [{ ...serving, ...forced }, several, Continue],
-  ],
-  'a forced copy dials a member that has just restarted': [
-    [{}, several, Continue],
+    [{ ...serving, ...recorded }, several, Continue],
     [{ ...serving, ...forced }, several, Continue],
   ],
   'a forced copy dials a single node': [
-    [serving, sole, Continue],
-    [{ ...serving, ...forced }, sole, Continue],
+    [{ ...serving, ...recorded }, sole, Continue],
+    [{ ...serving, ...forced, ...recorded }, sole, Continue],
   ],
   'a forced member has not started to lead': [
-    [{}, { ...several, ...inPlace }, Continue],
-    [forced, sole, Continue],
+    [recorded, inPlace, Continue],
+    [forced, beginning, Continue],
   ],
-  'the old cluster dials a restored single node that restarts': [
-    [serving, { ...several, ...restored }, Continue],
-    [forced, restored, Continue],
+  'the old site returns, and finds a restored cluster in place of a member': [
+    [{ ...serving, ...recorded }, inPlace, Superseded],
+    [{ ...serving, ...restored }, sole, Continue],
   ],
-  'the old site finds a restored cluster in place of a member': [
-    [serving, { ...several, ...restored, ...inPlace }, Superseded],
-    [{ ...serving, ...byOperator }, { ...manual, reachesMajority: true }, Continue],
+  'the old site has kept working, and finds the same': [
+    [{ ...keptWorking, ...recorded }, inPlace, Continue],
+    [{ ...serving, ...restored }, sole, Rival],
   ],
-  'an unused automatic restore meets the cluster that still works': [
-    [serving, { ...several, ...restored }, Continue],
-    [{ ...serving, ...forced }, provisional, Rejoin],
+  'a member of it has just restarted': [
+    [recorded, { ...inPlace, stage: 'starting' }, Continue],
+    [{ ...serving, ...restored }, sole, Continue],
+  ],
+  'an unused automatic restore meets the cluster that works again': [
+    [serving, several, Continue],
+    [{ ...serving, ...automatic }, provisional, Rejoin],
   ],
   'an unused automatic restore that serves meets one old member': [
-    [{}, { ...several, ...restored }, Continue],
-    [{ ...serving, ...forced }, provisional, Continue],
+    [{}, several, Continue],
+    [{ ...serving, ...automatic }, provisional, Continue],
   ],
   'a stopped member stops nobody': [
-    [{ isStopped: true }, several, Continue],
+    [{ ...recorded, isStopped: true }, several, Continue],
     [{ ...serving, ...unlisted }, sole, Continue],
   ],
 };
@@ -208,32 +212,58 @@ for (const [name, [first, second]] of Object.entries(meetings)) {
   });
 }
 
-t.test('a restore that could elect its first leader stops for a working majority', async (t) => {
-  const ready = { ...manual, reachesMajority: true };
-  for (const [name, history, old, meeting, verdict] of [
-    ['a single member', 0, serving, ready, Rival],
-    ['several members', 0, serving, { ...ready, ...several }, Rival],
-    ['the first of several', 0, serving, { ...manual, ...several }, Continue],
-    ['beside a minority', 0, {}, ready, Continue],
-    ['at a restart', 2, serving, ready, Continue],
+t.test("the manual's table has the rules, in their order", async (t) => {
+  const page = readFileSync(
+    new URL('../../../../docs/internals/recovery.md', import.meta.url),
+    'utf8',
+  );
+  const [table] = page.slice(page.indexOf('| Rule |')).split('\n\n');
+  const rows = table
+    .split('\n')
+    .slice(2)
+    .map((line) => line.split('|').map((cell) => cell.trim()));
+  const texts = { [Continue]: 'Continues', [Rejoin]: 'Rejoins' };
+  t.strictSame(
+    rows.map(([, name, , outcome]) => [name, outcome]),
+    RULES.map(({ name, verdict }) => [name, texts[verdict] ?? `Stops as \`${verdict}\``]),
+  );
+});
+
+t.test('an empty or restored member waits for a working majority with writes', async (t) => {
+  const electing = { workedMs: 5_000 };
+  for (const [name, own, peer, waits] of [
+    ['an empty member', blank, serving, true],
+    ['a restored member', restored, serving, true],
+    ['during an election', restored, electing, true],
+    ['without a majority', restored, {}, false],
+    ['without writes', restored, { ...serving, ...blank }, false],
+    ['a forced member', forced, serving, false],
+    ['after the majority has been down', { ...restored, ageMs: 60_000 }, serving, false],
   ]) {
-    t.equal(judgeRival(side(history, byOperator), side(1, old), meeting), verdict, name);
+    t.equal(mustWaitFor(side(0, own), side(1, peer)), waits, name);
   }
 });
 
 t.test('a waiting automatic restore ignores one machine of a replaced history', async (t) => {
-  const waiting = side(0, twiceSeeded);
+  const waiting = side(0, { ...twiceSeeded, origin: 'auto-restored' });
   t.equal(judgeRival(waiting, side(4), provisional), Rejoin, "a member of the backup's history");
   t.equal(judgeRival(waiting, side(3), provisional), Continue, 'a member of an earlier one');
   t.equal(judgeRival(waiting, side(3, serving), provisional), Rejoin, 'a majority of that one');
 });
 
-t.test("no evidence stops several voters with writes from outside a member's place", async (t) => {
-  const choices = [grown, blank, unlisted, forced, { isStopped: true }];
-  const all = choices.reduce((sides, more) => sides.flatMap((s) => [s, { ...s, ...more }]), [{}]);
-  const own = [{}, serving, unlisted, { ancestors: [{ history: 2, index: 5 }] }];
-  const verdicts = own.flatMap((a) => all.map((b) => judgeRival(side(1, a), side(2, b), several)));
-  t.strictSame([...new Set(verdicts)], [Continue]);
+t.test('beside a member of 0.11, only one side stops', async (t) => {
+  const asOld = (introduction) => introductionFor(introduction, false);
+  const [old, young] = [
+    side(1, { ...keptWorking, ...recorded }),
+    side(2, { ...serving, ...restored }),
+  ];
+  t.equal(judgeRival(old, asOld(young), inPlace), Continue, 'a restore of 0.11 stops no majority');
+  t.equal(judgeRival(side(1, recorded), asOld(young), inPlace), Superseded, 'but a lone member');
+  t.equal(judgeRival(old, asOld(side(2, { ...serving, ...forced })), inPlace), Superseded);
+  t.equal(judgeRival(young, asOld(old), sole), Continue, '0.11 stops by its own rule');
+  const unproven = side(2, { ...serving, ...restored, ageMs: 0 });
+  t.equal(judgeRival(unproven, asOld(old), sole), Rival);
+  t.equal(asOld(unproven).evidence.isManual, false, 'and then 0.11 does not stop');
 });
 
 t.test('a recorded incarnation does not make two histories one', async (t) => {

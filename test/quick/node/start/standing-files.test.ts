@@ -1,4 +1,4 @@
-/** The `conflict`, `mismatch` and `ancestors` files of a data directory. */
+/** The files from which a member judges its own data. */
 
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -7,14 +7,12 @@ import { ConflictKind, FaultKind } from '../../../../include/node.ts';
 import { createRandom } from '../../../../src/base/random.ts';
 import { generateReplacement } from '../../../../src/node/standing/own-incarnation.ts';
 import { openDataDirectory } from '../../../../src/node/start/data-directory.ts';
+import { smallFilesOf } from '../../../../src/node/start/directory-files.ts';
 import { ensureIncarnation } from '../../../../src/node/start/incarnation.ts';
-import {
-  AUTOMATIC_ORIGIN,
-  readAncestorsFile,
-  readConflictFile,
-} from '../../../../src/node/start/standing-files.ts';
+import { AUTOMATIC_ORIGIN, openStandingFiles } from '../../../../src/node/start/standing-files.ts';
 
 const CONFLICT = { kind: ConflictKind.RolledBack, peer: 2, history: 0xa1b2c3d };
+const RECORD = { origin: 'restored', ageMs: -5 };
 const ANCESTORS = [
   { history: 7, index: 4_711 },
   { history: 2 ** 48 - 1, index: 0 },
@@ -27,17 +25,35 @@ async function createFiles(t) {
   const directory = await open(path);
   directory.saveConflict(CONFLICT);
   directory.saveMismatch({ afterIndex: 5, commitIndex: 9 });
-  directory.saveAncestors(ANCESTORS);
-  directory.saveManual(true);
+  directory.saveHistory(RECORD, ANCESTORS);
+  directory.saveManual();
+  directory.saveSource({ origin: AUTOMATIC_ORIGIN, timeline: '00000000000a-1' });
+  directory.noteSynced(4_711);
   await directory.close();
   return path;
 }
+
+const NAMES = [
+  'conflict',
+  'mismatch',
+  'ancestors',
+  'history',
+  'manual',
+  'origin',
+  'timeline',
+  'wal-synced',
+];
+const existing = (path) => NAMES.filter((name) => existsSync(join(path, name)));
 
 t.test('the files are read back as written, and begin with their format', async (t) => {
   const path = await createFiles(t);
   const text = 'format 1\nkind rolled-back\npeer 2\nhistory 00000a1b2c3d\n';
   t.equal(readFileSync(join(path, 'conflict'), 'utf8'), text);
-  t.strictSame([readConflictFile(path), readAncestorsFile(path)], [CONFLICT, ANCESTORS]);
+  const { conflict, ancestors, historyRecord, syncedIndex } = openStandingFiles(smallFilesOf(path));
+  t.strictSame(
+    [conflict(), ancestors(), historyRecord(), syncedIndex()],
+    [CONFLICT, ANCESTORS, RECORD, 4_711],
+  );
 });
 
 t.test('a directory without data forgets them', async (t) => {
@@ -45,8 +61,8 @@ t.test('a directory without data forgets them', async (t) => {
   const directory = await open(path);
   ensureIncarnation(directory, createRandom(1), false);
   await directory.close();
-  for (const name of ['conflict', 'mismatch', 'ancestors', 'manual'])
-    t.notOk(existsSync(join(path, name)));
+  t.strictSame(existing(path), []);
+  t.equal(directory.isAutoRestored(), false);
 });
 
 t.test('they move aside with the data that they describe', async (t) => {
@@ -55,31 +71,11 @@ t.test('they move aside with the data that they describe', async (t) => {
   const directory = await open(path);
   const aside = directory.setAside(generateReplacement(createRandom(1)), 0);
   await directory.close();
-  t.strictSame([readConflictFile(aside), readAncestorsFile(aside)], [CONFLICT, ANCESTORS]);
-  t.equal(readConflictFile(path), undefined);
+  t.strictSame([existing(aside), existing(path)], [NAMES, []]);
   t.equal(readFileSync(join(aside, 'mismatch'), 'utf8'), 'format 1\nafter 5\ncommit 9\n');
 });
 
-t.test(
-  'a member that has set an automatic restore aside no longer counts as restored',
-  async (t) => {
-    const path = await createFiles(t);
-    writeFileSync(join(path, 'origin'), AUTOMATIC_ORIGIN);
-    writeFileSync(join(path, 'timeline'), '00000000000a-1');
-    const restored = await open(path);
-    t.equal(restored.isAutoRestored(), true);
-    const aside = restored.setAside(generateReplacement(createRandom(1)), 0);
-    await restored.close();
-    const emptied = await open(path);
-    t.equal(emptied.isAutoRestored(), false);
-    await emptied.close();
-    t.notOk(existsSync(join(path, 'timeline')));
-    t.equal(readFileSync(join(aside, 'origin'), 'utf8'), AUTOMATIC_ORIGIN);
-    t.equal(readFileSync(join(aside, 'timeline'), 'utf8'), '00000000000a-1');
-  },
-);
-
-for (const name of ['conflict', 'mismatch', 'ancestors']) {
+for (const name of ['conflict', 'mismatch', 'ancestors', 'history']) {
   for (const [text, kind] of [
     ['', FaultKind.DirectoryCorrupt],
     ['format 1\nkind unheard-of\n', FaultKind.DirectoryCorrupt],

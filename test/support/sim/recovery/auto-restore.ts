@@ -15,7 +15,7 @@ export async function restoreAtFirstStart(site: Site, backups: Backups, run: Run
   const backup = await backups.read();
   if (typeof backup === 'string') return;
   const { cluster, id: nodeId } = flags;
-  const restore = { backup, cluster, nodeId, bumpRevision: BUMP_BY_CLOCK };
+  const restore = { backup, cluster, nodeId, bumpRevision: BUMP_BY_CLOCK, isAutomatic: true };
   const draft = await restoreVolume(site, machine, restore);
   site.volumes.delete(draft);
   const probe: ProbePeers = async (peers, clusterId) =>
@@ -30,7 +30,5 @@ export async function restoreAtFirstStart(site: Site, backups: Backups, run: Run
   if (process.isDead || machine.volume !== volume || volume.condition.isFull) return;
   report(site, 'automatic restore', [machine]);
   volume.load(draft);
-  volume.isAutoRestored = true;
-  volume.directory.open().saveManual(false);
   volume.provenance.restoredMs = site.world.nowMs;
 }

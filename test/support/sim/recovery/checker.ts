@@ -13,6 +13,7 @@ import type { Machine, Run, RunObserver } from './machine.ts';
 import { Majorities } from './majorities.ts';
 import { Prevailing } from './prevailing.ts';
 import { Progress } from './progress.ts';
+import { Promises } from './promises.ts';
 import { Property, UndetectableCase } from './properties.ts';
 import { Rivals } from './rivals.ts';
 import type { Site } from './site.ts';
@@ -31,6 +32,7 @@ export class Checker implements RunObserver, WorkloadObserver {
   readonly backups: Backups;
   readonly progress: Progress;
   readonly #majorities: Majorities;
+  readonly #promises: Promises;
   readonly #rivals: Rivals;
   readonly #prevailing: Prevailing;
   readonly #site: Site;
@@ -45,6 +47,7 @@ export class Checker implements RunObserver, WorkloadObserver {
     this.#site = site;
     this.tracker = new Tracker(site);
     this.#majorities = new Majorities(site, this.tracker.numbered);
+    this.#promises = new Promises(site, this.tracker.numbered);
     this.copies = new Copies(site, this.tracker.excuses);
     this.progress = new Progress(site, progressMsMax);
     this.#rivals = new Rivals(site);
@@ -108,6 +111,7 @@ export class Checker implements RunObserver, WorkloadObserver {
 
   onUp(run: Run): void {
     run.volume.provenance.isWalDamaged = false;
+    this.#promises.started(run);
     this.#majorities.started(run);
     this.tracker.excuses.started(run);
     this.tracker.started(run, run.member!);
@@ -117,6 +121,7 @@ export class Checker implements RunObserver, WorkloadObserver {
   onSettled(run: Run): void {
     this.tracker.observe(run, run.member!);
     this.#checkConflict(run);
+    this.#promises.observe(run);
     this.#majorities.observe(run);
     this.backups.follow(run);
     if (hasData(run.state)) this.#held.set(run.machine, run.state.history);
@@ -155,6 +160,7 @@ export class Checker implements RunObserver, WorkloadObserver {
     if (!(cause instanceof NodeFault)) throw cause;
     counters.count(`exit: ${cause.kind}`);
     if (run.force !== undefined) return false;
+    this.#promises.observe(run);
     this.#majorities.observe(run);
     if (cause.kind === FaultKind.MemberRemoved) this.#checkRemoval(run);
     else must(explainsExit(run, cause), Property.Stop, () => `${machine.name}: ${cause.message}`);
@@ -163,6 +169,7 @@ export class Checker implements RunObserver, WorkloadObserver {
 
   onEnding(run: Run): void {
     run.volume.provenance.loggedKeys = loggedKeysOf(run);
+    this.#promises.ending(run);
     this.backups.end(run);
   }
 
@@ -171,6 +178,7 @@ export class Checker implements RunObserver, WorkloadObserver {
     this.progress.acknowledged(run);
     this.#rivals.acknowledged(run);
     this.#prevailing.acknowledged(run);
+    this.#promises.acknowledged(run);
     this.#majorities.acknowledged(run);
   }
 
@@ -201,10 +209,10 @@ export class Checker implements RunObserver, WorkloadObserver {
           state?.history.isAt(each.clusterId)),
     );
     const isBetweenHistories = kind === ConflictKind.Rival || kind === ConflictKind.Superseded;
-    // A restore gives way to its source until it has led, and a source to its restore afterwards.
+    // Either side of a restore may give way. Promises checks which.
     const isRestoreMet =
       kind === ConflictKind.Rival
-        ? run.volume.provenance.restoredMs > 0 && state?.parent === undefined
+        ? run.volume.provenance.restoredMs > 0 || Boolean(state?.history.restoredFrom.length)
         : histories.some((each) => state !== undefined && each.isRestoredFrom(state.history));
     const isExplained =
       excuses.hasAny(clusterId) || (isBetweenHistories && (hasRival || isRestoreMet));
@@ -261,8 +269,9 @@ function explainsExit({ volume, machine }: Run, { kind }: NodeFault): boolean {
     case FaultKind.StoreBehind:
       return mix === 'paired';
     case FaultKind.LogCorrupt:
-    case FaultKind.LogMissing:
       return isWalDamaged;
+    case FaultKind.LogMissing:
+      return isWalDamaged || mix === 'paired';
     case FaultKind.LogRolledBack:
       return false;
     case FaultKind.DirectoryForeign:

@@ -9,6 +9,7 @@ import { diagnose, type Option } from '../../../../src/diagnose/advice.ts';
 import { isArchive } from '../../../../src/diagnose/facts.ts';
 import { changeIncarnations, incarnationRecord } from '../../../../src/node/raft/raft.ts';
 import { foreignError } from '../../../../src/node/standing/conflicts.ts';
+import { TenureClock } from '../../../../src/node/standing/tenure.ts';
 import type { RecoveryOptions } from './run.ts';
 
 /** Returns a run whose diagnosis has its options changed. */
@@ -203,6 +204,32 @@ export const RECOVERY_MUTATIONS: ReadonlyMap<string, RecoveryOptions> = new Map<
       accidents: ['restore'],
       isAdvised: false,
       mutationHooks: { directory: (directory) => ({ ...directory, isManual: () => false }) },
+    },
+  ],
+  [
+    'promise 1: a restore replaces a majority that has kept working',
+    {
+      isAdvised: false,
+      variant: { opening: 'member restored beside the majority' },
+      mutationHooks: {
+        started: ({ member: { cluster } }) => {
+          const { get } = Object.getOwnPropertyDescriptor(TenureClock.prototype, 'current');
+          const forgetful = () => ({ ...get.call(cluster.tenure), workedMs: 0 });
+          Object.defineProperty(cluster.tenure, 'current', { get: forgetful });
+        },
+      },
+    },
+  ],
+  [
+    'promise 2: a restored member begins beside a working majority',
+    {
+      isAdvised: false,
+      variant: { opening: 'member restored beside the majority' },
+      mutationHooks: {
+        started: ({ member }) => {
+          member.cluster.firstElection.holdBack = () => {};
+        },
+      },
     },
   ],
   ['rule 2: a wiped minority serves beside the majority', withoutClaims(false)],

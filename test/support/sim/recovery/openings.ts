@@ -5,7 +5,15 @@
 
 import { majorityOf } from '../../../../src/node/raft/quorum.ts';
 import { EventKind } from '../../../../src/sim/world/host.ts';
-import { FOUNDING_MS, replaceVolume, type Stage, takeImage, whileDown } from './accidents.ts';
+import {
+  FOUNDING_MS,
+  replaceVolume,
+  restore,
+  type Stage,
+  takeCopies,
+  takeImage,
+  whileDown,
+} from './accidents.ts';
 import type { Machine } from './machine.ts';
 import { changeCluster, leadersOf } from './operator.ts';
 import type { Site } from './site.ts';
@@ -14,6 +22,7 @@ import type { Site } from './site.ts';
 export const OPENINGS = {
   'minority wiped in an outgrown cluster': wipeFounders,
   'term used again after a rollback': reuseTerm,
+  'member restored beside the majority': restoreBeside,
 } as const;
 
 /** The name of an opening. */
@@ -48,6 +57,30 @@ async function reuseTerm(stage: Stage): Promise<void> {
     const image = images.get(machine);
     if (image !== undefined) replaceVolume(stage, machine, image);
   });
+}
+
+/**
+ * Restores one member as a cluster of its own, often behind a partition, while the others keep
+ * working. They may restart one by one meanwhile.
+ */
+async function restoreBeside(stage: Stage): Promise<void> {
+  const { site } = stage;
+  for (let left = 3 - votersOf(site).length; left > 0; left -= 1) {
+    await changeCluster(site, true, undefined);
+  }
+  takeCopies(stage);
+  const [victim, ...others] = site.sample(votersOf(site), votersOf(site).length);
+  if (victim === undefined) return;
+  if (!site.oneIn(3)) site.partition([victim]);
+  await restore(stage, [victim]);
+  victim.start();
+  await pause(site, FOUNDING_MS);
+  for (const machine of site.oneIn(2) ? others : []) {
+    await whileDown(stage, [machine], () => {}, 'now');
+    await pause(site, 1_500);
+  }
+  site.partition([]);
+  await pause(site, 1_500);
 }
 
 /** Stops all machines, and runs only the given ones, after a change, until they have written. */

@@ -13,6 +13,7 @@ import { isMember } from '../../../../src/model/configuration.ts';
 import { parseNodesConf } from '../../../../src/node/peers/nodes-conf.ts';
 import { firstConfiguration } from '../../../../src/node/peers/roster.ts';
 import { fillDirectory, restoredClusterId } from '../../../../src/node/start/restore.ts';
+import { AUTOMATIC_ORIGIN } from '../../../../src/node/start/standing-files.ts';
 import { EventKind } from '../../../../src/sim/world/host.ts';
 import type { Archive } from './backups.ts';
 import type { Machine, Run } from './machine.ts';
@@ -130,6 +131,7 @@ export type Restore = {
   readonly cluster: ClusterConfig;
   readonly nodeId: number;
   readonly bumpRevision: number;
+  readonly isAutomatic?: boolean;
 };
 
 /** Restores a backup into a new volume with the production code, and returns the volume. */
@@ -163,6 +165,8 @@ export async function restoreVolume(
     clusterId: restoredClusterId(cluster.clusterId, hash.digest(), token, bumpRevision),
     configuration: firstConfiguration(cluster.nodes),
     fill,
+    timeline: backup.timeline,
+    ...(restore.isAutomatic && { origin: AUTOMATIC_ORIGIN }),
   };
   const user = { mounted: () => volume, onSetAside: () => {}, onStamped: () => {} };
   const process = site.world.spawn(machine.host);
@@ -173,7 +177,6 @@ export async function restoreVolume(
     await map.flush();
     await map.close();
   }
-  volume.timeline = backup.timeline;
   volume.provenance.restoredMs = site.world.nowMs;
   return volume;
 }

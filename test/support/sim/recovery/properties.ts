@@ -2,6 +2,8 @@
 
 /** The name of each property, as a failure reports it. */
 export const Property = {
+  OnlyForceStops: 'only a force stops a majority that has kept working',
+  NoBeginningBeside: 'a restored or empty member does not begin beside a working majority',
   OneServes: 'two histories do not serve once their members can reach each other',
   MajorityPrevails:
     'after the loss of a minority, every member that serves has the writes of the majority',
@@ -37,7 +39,6 @@ export const UndetectableCase = {
   RepeatedRestore: 'undetectable: a grown copy was forced from a restore before its first leader',
   Outgrown: 'undetectable: a second cluster has changed its members as often as the first',
   NeverRan: 'undetectable: a member of a second cluster has never run in the first',
-  Joined: 'undetectable: a member has joined a second cluster that others restored automatically',
   HiddenFork: 'undetectable: stopped members differ in entries of the same index and term',
   Unordered: 'undetectable: a source does not name the history or branch that it continues',
 } as const;

@@ -14,6 +14,7 @@ import { incarnationRecord } from '../../../../src/node/raft/raft.ts';
 import { must } from '../../../../src/sim/world/violation.ts';
 import { type History, hasData, leadsTo, nameOf } from './histories.ts';
 import type { Run } from './machine.ts';
+import { isOfThisRelease } from './promises.ts';
 import { Property } from './properties.ts';
 import type { Site } from './site.ts';
 import { SERVING_MS } from './workload.ts';
@@ -90,6 +91,8 @@ export class Rivals {
     const { history, configuration } = other.state!;
     const { machine, volume, state } = leader;
     if (volume.provenance.restoredMs === 0 || volume.isAutoRestored) return false;
+    // A simulated previous release has today's rules, which stop nothing without the durations.
+    if (!isOfThisRelease(leader) || !isOfThisRelease(other)) return false;
     if (!state!.history.isRestoredFrom(history) || !other.dials(leader)) return false;
     const replaced = configuration.roster?.members.find(({ port }) => port === machine.port);
     if (replaced === undefined || !incarnationRecord(configuration, replaced.id)) return false;

@@ -47,7 +47,6 @@ export function excuseSecondCluster(run: Run, state: State): UndetectableCase | 
   const own = run.state;
   if (own === undefined || own.history === history) return undefined;
   if (countMemberSteps(own) >= countMemberSteps(state)) return UndetectableCase.Outgrown;
-  if (own.history.isAutoRestored && !run.volume.isAutoRestored) return UndetectableCase.Joined;
   const { id } = configuration.roster!.members.find(({ port }) => port === run.machine.port)!;
   return incarnationRecord(configuration, id) ? undefined : UndetectableCase.NeverRan;
 }

@@ -10,6 +10,7 @@ import type {
 } from '../../../../src/node/start/data-directory.ts';
 import { unusableFault } from '../../../../src/node/start/directory-files.ts';
 import type { Identity } from '../../../../src/node/start/identity-file.ts';
+import { isAutoRestored } from '../../../../src/node/start/standing-files.ts';
 import { checkPairing, type PairingFacts } from '../../../../src/node/start/wal-pairing.ts';
 import { createFaultDisk, type FaultDisk } from '../../../../src/sim/disk/fault-disk.ts';
 import { createMemoryLocation, type MemoryLocation } from '../../../../src/sim/disk/memory-base.ts';
@@ -79,10 +80,6 @@ export class Volume {
   readonly condition: DiskCondition = { latencyMs: 1, jitterMs: 2, isFull: false };
   /** The content of the `identity` file. */
   identity: Identity | undefined;
-  /** The content of the `timeline` file. */
-  timeline = '';
-  /** Whether the `origin` file names an automatic restore. */
-  isAutoRestored = false;
   /** What the two directories record of each other. */
   pairing: Pick<PairingFacts, 'own' | 'owner' | 'log'> = {
     own: undefined,
@@ -99,6 +96,16 @@ export class Volume {
     this.disk = createFaultDisk(createRandom(seed));
     this.home = createMemoryLocation({ flushDelay: () => this.flushDelay() });
     this.directory = new SimDirectory(0, this.disk, this.home);
+  }
+
+  /** The content of the `timeline` file. */
+  get timeline(): string {
+    return this.directory.files.read('timeline') ?? '';
+  }
+
+  /** Whether the `origin` file names an automatic restore. */
+  get isAutoRestored(): boolean {
+    return isAutoRestored(this.directory.files);
   }
 
   /** The client keys in the flushed store. */
@@ -119,8 +126,6 @@ export class Volume {
   load(other: Volume): void {
     this.directory.load(other.directory.save());
     this.identity = other.identity;
-    this.timeline = other.timeline;
-    this.isAutoRestored = other.isAutoRestored;
     this.pairing = other.pairing;
   }
 
@@ -146,7 +151,15 @@ export class Volume {
     }
     this.checkPairing();
     this.#advancePairing();
-    const opened = this.directory.open();
+    const { files } = this.directory;
+    const opened = this.directory.open({
+      ...files,
+      write: (name, text) => {
+        if (text === undefined) directory.checkInPlace();
+        else checkWritable();
+        files.write(name, text);
+      },
+    });
     let own = opened.incarnation();
     const checkWritable = (): void => {
       directory.checkInPlace();
@@ -163,7 +176,6 @@ export class Volume {
       checkInPlace: () => {
         if (user.mounted() !== this) throw replacedFault(DATA_DIR);
       },
-      isAutoRestored: () => this.isAutoRestored,
       incarnation: () => own,
       // A small file is written by its path, so it lands in whatever is mounted there.
       saveIncarnation: (saved) => {
@@ -171,10 +183,6 @@ export class Volume {
         own = saved;
         user.mounted().directory.open().saveIncarnation(saved);
         user.onStamped(user.mounted());
-      },
-      saveConflict: (conflict) => {
-        checkWritable();
-        opened.saveConflict(conflict);
       },
       setLogAside: (replacement, wallMs) => {
         directory.saveIncarnation(replacement);
@@ -193,8 +201,6 @@ export class Volume {
         user.onSetAside(this.copy());
         const { lastRun, memoryLoss } = this.provenance;
         this.provenance = { ...blankProvenance(), lastRun, lineage: { lastRun }, memoryLoss };
-        this.timeline = '';
-        this.isAutoRestored = false;
         return opened.setAside(replacement, wallMs);
       },
     };

@@ -127,7 +127,8 @@ async function readVolume(machine: Machine, volume: Volume, asideName: string): 
   };
   const { identity, timeline, directory, disk, home } = volume.copy();
   if (identity === undefined) return blank;
-  const { incarnation, conflict, ancestors } = directory.open();
+  const { incarnation, conflict, ancestors, syncedIndex } = directory.open();
+  const facts = { holdsIncarnations: false, isReturnedCopy: false, syncedIndex: syncedIndex() };
   const files = {
     identity,
     timeline,
@@ -139,7 +140,7 @@ async function readVolume(machine: Machine, volume: Volume, asideName: string): 
   const store = { value: await openStore(home), fault: '' };
   return {
     ...blank,
-    ...stateOf(store, DATA_DIR, identity, disk.disk),
+    ...stateOf(store, DATA_DIR, identity, disk.disk, facts),
     ...describeFiles(files),
     isInUse: machine.run?.volume === volume,
   };
