@@ -83,7 +83,7 @@ t.test('a restore that was tried at another address does not stop the majority',
   await operator.save('saved');
   const start = await restoreAlone(operator, 2);
   const { id: spare } = await cluster.choosePlace();
-  const elsewhere = `--listen=${cluster.endpoints[spare]}`;
+  const elsewhere = `--bind=${cluster.endpoints[spare]}`;
   await cluster.startWith(spare, [...start, elsewhere]);
   await operator.put('trial', [spare]);
   await operator.kill(spare);
