@@ -139,3 +139,9 @@ export type CertificateNames = {
  * Node.js keeps for the connection. More waits in the queues that the budget counts.
  */
 export const TLS_WRITE_BYTES_MAX = 16_000;
+
+/** Bytes that a connection with large responses encrypts at a time, which saves system calls. */
+export const TLS_BULK_WRITE_BYTES_MAX: number = 128 * 1024;
+
+/** Connections per thread that may do so. Each keeps up to twice those bytes until it closes. */
+export const TLS_BULK_CONNECTIONS_MAX = 16;
