@@ -82,7 +82,7 @@ export class Promises {
     const { history } = run.state!;
     if (run.member!.raft.role !== Role.Leader || this.#judged.has(history)) return;
     this.#judged.add(history);
-    if (history.origin === 'forced') return;
+    if (history.origin === 'forced' || history.beganMs < run.startedMs) return;
     const caller = this.#site.runs.find((each) => {
       const other = each.state?.history;
       const sinceMs = this.#site.connectedSinceMs(each.machine, run.machine);
