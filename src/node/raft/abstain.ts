@@ -4,10 +4,10 @@
  * - It is unfit to lead: its disk is full, low on space or hung, or its store is corrupt. When
  *   maintenance/fitness.ts says so, it abstains from campaigning. It still votes and replicates,
  *   so only liveness is affected.
- * - It has just started with a data directory that is empty, or was forced to form a new cluster
+ * - It has just started with a data directory that is empty, restored or forced
  *   (docs/internals/recovery.md). It neither campaigns nor votes until its peers have had time to
- *   dial it. Otherwise wiped members could bootstrap a second cluster before a member that still
- *   has the data can object (peers/first-election.ts).
+ *   dial it, nor while another cluster's majority does. Otherwise it could begin a second cluster
+ *   beside the members that still have the data (peers/first-election.ts).
  *
  * mayCampaign (state.ts) checks both flags, and handleVoteRequest (election.ts) the second.
  */

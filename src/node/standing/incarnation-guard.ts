@@ -63,7 +63,7 @@ const WAIT_REPORT_TIMEOUTS = 3;
 const INTRODUCTIONS_MAX = 256;
 
 /** What an IncarnationGuard needs from its member. */
-export type IncarnationGuardOptions = Omit<MeetingHost, 'stop'> & {
+export type IncarnationGuardOptions = Omit<MeetingHost, 'stop' | 'isStarting'> & {
   readonly clusterId: bigint;
   readonly store: Pick<Store, 'clusterVersion'>;
   readonly transport: Transport;
@@ -85,6 +85,8 @@ export class IncarnationGuard {
   readonly #peers: Map<NodeId, KnownPeer> = new Map();
   /** The peers for which hasUnusedRestore holds. */
   readonly #unusedRestores: Set<NodeId> = new Set();
+  /** Judges a possible successor again, which answered while this member was starting. */
+  #meetAgain: (() => void) | undefined;
   /** The history last announced to the peers. */
   #history = NO_INCARNATION;
   /** The state that was last logged. Only logging depends on this field and the next two. */
@@ -205,6 +207,9 @@ export class IncarnationGuard {
       if (!isDialled) throw error;
     }
     if (shareHistory(own, theirs)) this.#learnFrom(theirs);
+    // Before any Raft message, so that a replaced cluster elects no leader meanwhile.
+    this.#meetAgain?.();
+    this.#meetAgain = undefined;
     this.#checkPosition(peer, own, theirs);
     if (standing.conflict !== undefined) throw stoppedError(raft.id);
     if (theirs.evidence.isStopped) throw stoppedError(peer);
@@ -235,6 +240,9 @@ export class IncarnationGuard {
     // restore is nobody's choice, and a member that was added later may belong to a staging copy.
     const isInPlace = findings.isInPlace === true && theirs.evidence.isManual;
     const contact = { peer, isDialled, address, ...findings, isInPlace };
+    if (isInPlace && this.#isStarting(peer)) {
+      this.#meetAgain = () => this.compareHistories(peer, theirs, isDialled, address, findings);
+    }
     if (isDialled && isUnusedRestore(own, theirs)) this.#unusedRestores.add(peer);
     else if (isDialled) this.#unusedRestores.delete(peer);
     if (!isDialled && !shareHistory(own, theirs)) this.noteCaller(peer, theirs, address);
@@ -294,8 +302,15 @@ export class IncarnationGuard {
   }
 
   get #host(): MeetingHost {
-    return { ...this.#options, stop: (conflict) => this.#stop(conflict) };
+    return {
+      ...this.#options,
+      isStarting: this.#isStarting,
+      stop: (conflict) => this.#stop(conflict),
+    };
   }
+
+  readonly #isStarting = (peer: NodeId): boolean =>
+    this.#peers.size === 0 && !this.#options.transport.haveAllBeenTried(peer);
 
   get #own(): OwnIncarnation {
     return this.#options.standing.own;

@@ -15,7 +15,6 @@ import {
 import { assert } from '../../base/assert.ts';
 import type { Findings } from '../../rpc/connections/handshake.ts';
 import type { FirstElection } from '../peers/first-election.ts';
-import type { Transport } from '../peers/transport.ts';
 import { isMajorityIn } from '../raft/quorum.ts';
 import * as core from '../raft/raft.ts';
 import { describeConflict, describeSuccession } from './conflicts.ts';
@@ -29,7 +28,8 @@ export type MeetingHost = {
   readonly raft: core.Raft;
   readonly standing: Standing;
   readonly foreignNodes: ForeignNodes;
-  readonly transport: Pick<Transport, 'haveAllBeenTried'>;
+  /** Returns whether a peer other than this one may yet report that the cluster works. */
+  readonly isStarting: (peer: NodeId) => boolean;
   readonly firstElection: Pick<FirstElection, 'isBeginning' | 'holdBack'>;
   /** Moves the log and the store aside, and restarts the node, under `clusterId` if given. */
   readonly onDiscard: (reason: string, clusterId?: bigint) => void;
@@ -98,8 +98,8 @@ function votersOf({ raft: { configuration }, foreignNodes }: MeetingHost): Meeti
   return canFormMajority ? 'several' : 'outnumbered';
 }
 
-function stageOf({ firstElection, transport }: MeetingHost, peer: NodeId): Meeting['stage'] {
-  if (!transport.haveAllBeenTried(peer)) return 'starting';
+function stageOf({ firstElection, isStarting }: MeetingHost, peer: NodeId): Meeting['stage'] {
+  if (isStarting(peer)) return 'starting';
   return firstElection.isBeginning ? 'beginning' : 'running';
 }
 

@@ -34,14 +34,16 @@ export type TenureClockOptions = {
   readonly clock: Pick<Clock, 'nowMs'>;
 };
 
+/** When a cluster began to work, and when it was last known to. */
+type Work = { readonly sinceMs: number; readonly lastMs: number };
+
 /** The tenure of one member's history. */
 export class TenureClock {
   readonly #options: TenureClockOptions;
   #saved: HistoryRecord;
   /** Negative while the member has waited beside another majority for longer than it has served. */
   #ageMs: number;
-  /** When the cluster began to work, and when it was last known to. Undefined while it is down. */
-  #work: { sinceMs: number; lastMs: number } | undefined;
+  #work: Work | undefined;
   #sampledMs: number;
 
   constructor(options: TenureClockOptions) {
@@ -56,7 +58,7 @@ export class TenureClock {
     const nowMs = this.#options.clock.nowMs();
     return {
       origin: this.#saved.origin,
-      workedMs: Math.ceil(nowMs - (this.#work?.sinceMs ?? nowMs)),
+      workedMs: Math.ceil(nowMs - (this.#workAt(nowMs)?.sinceMs ?? nowMs)),
       ageMs: Math.max(0, Math.floor(this.#ageMs)),
     };
   }
@@ -67,11 +69,11 @@ export class TenureClock {
     if (nowMs - previousMs < SAMPLE_MS) return;
     this.#sampledMs = nowMs;
     const { raft, transport } = this.#options;
-    const downAfterMs = DOWN_AFTER_ELECTIONS * raft.settings.electionTicks * TICK_MS;
+    const work = this.#workAt(nowMs);
     if (hasMajority(raft, transport.peers())) {
-      if (this.#work?.lastMs === previousMs) this.#ageMs += nowMs - previousMs;
-      this.#work = { sinceMs: this.#work?.sinceMs ?? previousMs, lastMs: nowMs };
-    } else if (nowMs - (this.#work?.lastMs ?? nowMs) > downAfterMs) this.#work = undefined;
+      if (work?.lastMs === previousMs) this.#ageMs += nowMs - previousMs;
+      this.#work = { sinceMs: work?.sinceMs ?? nowMs - SAMPLE_MS, lastMs: nowMs };
+    }
     // A member that was restored by mistake may wait for weeks, and begin during a short outage of
     // the majority. It must not replace that majority when it returns.
     if (isHeldBack) this.#ageMs -= nowMs - previousMs;
@@ -89,13 +91,21 @@ export class TenureClock {
     const { origin, workedMs, ageMs } = tenureOf(peer);
     const nowMs = clock.nowMs();
     if (workedMs > 0) {
-      const { sinceMs = nowMs, lastMs = nowMs } = this.#work ?? {};
+      const { sinceMs = nowMs, lastMs = nowMs } = this.#workAt(nowMs) ?? {};
       this.#work = { sinceMs: Math.min(sinceMs, nowMs - workedMs), lastMs };
     }
     if (ageMs > 0) this.#ageMs = Math.max(this.#ageMs, ageMs);
-    // A directory that has ancestors or a record took part in the beginning, or has learned of it.
-    const isKnown = directory.ancestors().length > 0 || directory.historyRecord() !== undefined;
-    if (!isKnown && origin !== 'bootstrapped') this.#save(origin, peer.evidence.ancestors);
+    // A wiped member has only the born id, from which it has derived an origin.
+    const { ancestors } = peer.evidence;
+    const isNews =
+      ancestors.length > 0 || (origin !== 'bootstrapped' && this.#saved.origin === 'bootstrapped');
+    if (isNews && directory.ancestors().length === 0) this.#save(origin, ancestors);
+  }
+
+  /** Returns undefined if the cluster is down, which includes a process that was frozen. */
+  #workAt(nowMs: number): Work | undefined {
+    const downAfterMs = DOWN_AFTER_ELECTIONS * this.#options.raft.settings.electionTicks * TICK_MS;
+    return this.#work && nowMs - this.#work.lastMs <= downAfterMs ? this.#work : undefined;
   }
 
   #save(origin: Tenure['origin'], ancestors = this.#options.directory.ancestors()): void {

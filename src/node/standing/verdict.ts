@@ -40,7 +40,7 @@ export type Meeting = {
   /**
    * How far this member has come since its start:
    *
-   *   starting       it has yet to try its other peers, which may know that the cluster works
+   *   starting       it has yet to hear from its own peers, which may know that the cluster works
    *   beginning      it is empty, forced or lately restored, and has had no leader
    */
   readonly stage: 'starting' | 'beginning' | 'running';

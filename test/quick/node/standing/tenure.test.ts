@@ -39,7 +39,10 @@ function start(texts = new Map(), bornId = 0n) {
       tenure.tick(nowMs, state === 'held back');
     }
   };
-  return { tenure, directory, pass, writes };
+  const freeze = (ms) => {
+    nowMs += ms;
+  };
+  return { tenure, directory, pass, freeze, writes };
 }
 
 function restoredFiles(origin = 'restored') {
@@ -63,6 +66,22 @@ t.test('an election does not end the work of a cluster, but ten timeouts do', as
   t.equal(tenure.current.workedMs, 0);
   pass(1_000, 'working');
   t.equal(tenure.current.workedMs, 1_000);
+});
+
+t.test('a cluster whose processes were frozen has been down', async (t) => {
+  const { tenure, pass, freeze } = start();
+  pass(60_000, 'working');
+  freeze(HOUR_MS);
+  t.equal(tenure.current.workedMs, 0);
+  pass(1_000, 'working');
+  t.equal(tenure.current.workedMs, 1_000);
+});
+
+t.test('a wiped member that catches up slowly still learns its ancestors', async (t) => {
+  const { tenure, directory, pass } = start(new Map(), 3n);
+  pass(60_000, 'working');
+  tenure.learn(peerWith({ origin: 'forced', workedMs: 0, ageMs: 9 }));
+  t.strictSame([tenure.current.origin, directory.ancestors()], ['forced', ANCESTORS]);
 });
 
 t.test('a restarted member learns the duration, and forgets it without a majority', async (t) => {

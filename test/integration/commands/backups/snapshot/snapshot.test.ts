@@ -119,6 +119,7 @@ t.test('restore fills an existing directory in place, as a mount point needs', a
   const names = (await readdir(data)).sort();
   t.strictSame(names, [
     'ancestors',
+    'history',
     'identity',
     'incarnation',
     'lost+found',
