@@ -112,6 +112,29 @@ t.test('members that are restored one by one replace their cluster', async (t) =
   await operator.checkServes('old');
 });
 
+t.test('members that restore the same file again, one by one, serve its data', async (t) => {
+  const operator = await startOperated(t);
+  const { cluster } = operator;
+  await operator.save('saved');
+  for (const id of ALL) await restoreListed(operator, id);
+  await operator.start(...ALL);
+  await operator.checkServes('old');
+  await operator.put('later', ALL);
+
+  await restoreListed(operator, 0);
+  await operator.start(0);
+  const { event } = await cluster
+    .node(0)
+    .waitFor(({ event }) => /^(foreign|rejoining)/.test(event));
+  t.equal(event, 'foreign node refused', 'it does not take the later data');
+  await operator.put('lost', [1, 2]);
+  for (const id of [1, 2]) {
+    await restoreListed(operator, id);
+    await operator.start(id);
+  }
+  await operator.checkServes('old');
+});
+
 t.test("a member that joins a restored copy at a lost member's address stops none", async (t) => {
   const operator = await startOperated(t);
   const { cluster } = operator;

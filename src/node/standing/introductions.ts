@@ -42,6 +42,7 @@ export function introductionTo(
 export function areForeign(a: Introduction, b: Introduction): boolean {
   // First, because a forced member and its former peers could pass the exception below.
   if (descendsFrom(a, b) || descendsFrom(b, a)) return true;
+  if (repeatsRestore(a, b) || repeatsRestore(b, a)) return true;
   // Data that was once downgraded to 0.2 has been renumbered, which a member may have missed. If
   // one side has recorded the other's directory, they are then taken for one cluster.
   const mayBeRenumbered = a.isUpgraded || b.isUpgraded;
@@ -90,6 +91,15 @@ export function revealsReplacement(own: Introduction, peer: Introduction): boole
 /** Returns whether a member has committed entries, or may have under an older release. */
 export function showsData({ cluster, isUpgraded, evidence }: Introduction): boolean {
   return cluster !== NO_INCARNATION || isUpgraded || evidence.commitIndex > 0;
+}
+
+/**
+ * Returns whether an operator has restored `a` again from the file that began the cluster of `b`.
+ * If it rejoined, members that are restored one by one would keep the later data.
+ */
+function repeatsRestore(a: Introduction, b: Introduction): boolean {
+  const isAsRestored = a.evidence.isManual && !a.isRejoining;
+  return isAsRestored && !areOfDifferentClusters(a, b) && revealsReplacement(a, b);
 }
 
 /** Returns whether the configuration of `a` names the directory that `b` runs on. */

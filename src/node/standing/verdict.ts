@@ -81,6 +81,7 @@ export const RULES: readonly Rule[] = [
   { name: 'Successor', applies: isSuperseded, verdict: Verdict.Superseded },
   { name: 'Copy', applies: (own, peer) => descendsFrom(peer, own), verdict: Verdict.Continue },
   { name: 'No claim', applies: isUncontested, verdict: Verdict.Continue },
+  { name: 'Waiting restore', applies: isUnstartedRestore, verdict: Verdict.Continue },
   { name: 'Needless force', applies: isForceRefuted, verdict: Verdict.Rival },
   { name: 'Needless restore', applies: isRestoreNeedless, verdict: Verdict.Rival },
   { name: 'Wiped minority', applies: hasTakenMinority, verdict: Verdict.Rival },
@@ -166,6 +167,11 @@ function isSuperseded(own: Introduction, peer: Introduction, meeting: Meeting): 
 /** The peer does not compete for this member's place, or the member's data must stay where it is. */
 function isUncontested(own: Introduction, peer: Introduction): boolean {
   return peer.evidence.relation === Relation.Unknown || own.evidence.isStopped;
+}
+
+/** It serves nothing without a leader, and mustWaitFor says when it may elect one. */
+function isUnstartedRestore(own: Introduction): boolean {
+  return own.cluster === NO_INCARNATION && tenureOf(own).origin === 'restored';
 }
 
 /** A force assumes that the old cluster has lost its majority. Once it has led, the force holds. */

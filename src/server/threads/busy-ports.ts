@@ -14,6 +14,9 @@ import { messageOf } from '../../base/errors.ts';
 import { type ListenAddress, listen } from '../../gateway/connections/listen.ts';
 import { unixPath } from '../../rpc/connections/unix-path.ts';
 
+/** Milliseconds after which a bound port counts as free, although a firewall drops its packets. */
+const CONNECT_MS_MAX = 250;
+
 /**
  * Checks that ports are free. Called before anything is started that would have to be
  * stopped again, and before a member is added to a cluster.
@@ -56,10 +59,11 @@ async function isFree({ host, port, isDualStack }: ListenAddress): Promise<boole
 async function bindError(address: string, port: number): Promise<string | undefined> {
   const socket = connect({ host: address, port, localAddress: address, localPort: port });
   try {
-    await once(socket, 'connect');
+    await once(socket, 'connect', { signal: AbortSignal.timeout(CONNECT_MS_MAX) });
     await once(socket.resetAndDestroy(), 'close');
     return undefined;
   } catch (error) {
+    socket.destroy();
     const { syscall, code } = error as NodeJS.ErrnoException;
     return syscall === 'bind' ? code : undefined;
   }

@@ -36,6 +36,10 @@ const PROPERTIES = {
     (pair) => isProtected(pair) && isBeginning(pair.second) && pair.second.origin !== 'forced',
     ({ second }) => mustWaitFor(second.own, second.peer),
   ],
+  'a member that an operator has restored waits for its first leader, and does not stop': [
+    ({ second }) => second.state === 'unnumbered' && second.origin === 'restored',
+    ({ second }) => !stops(second),
+  ],
   'it does not wait for a cluster without a majority': [
     ({ first, second }) => isBeginning(second) && !['electing', 'working'].includes(first.state),
     ({ second }) => !mustWaitFor(second.own, second.peer),
@@ -79,12 +83,8 @@ const DIFFERENCES = {
     (pair.hasKeptWorking || side.state === 'restarted'),
   'the restored side stops instead': (side, old, now, pair) =>
     old === Continue && now === Rival && isRestored(side) && pair.descends && pair.hasKeptWorking,
-  'a restored member waits before its first leader, where it stopped': (side, old, now) =>
-    old === Rival &&
-    now === Continue &&
-    side.origin === 'restored' &&
-    side.state === 'unnumbered' &&
-    (mustWaitFor(side.own, side.peer) || side.peer.evidence.isBlank),
+  'a restored member waits before its first leader, where it gave way': (side, _old, now) =>
+    now === Continue && side.origin === 'restored' && side.state === 'unnumbered',
   'a forced member stops only before its first leader, not during a later restart': (
     side,
     old,
