@@ -71,7 +71,7 @@ export async function runUploader(options: UploaderOptions): Promise<void> {
     const check = () => checkTargetVacant(target, (pauseMs) => retries.pause(pauseMs));
     await retries.run('changes', check);
     // A stop ends the watch early, so it has shown nothing.
-    if (options.stop.aborted) return;
+    if (options.stop.aborted) return log.warn('backup stopped before its last changes', {});
   }
   const isResumed = opened.predecessor !== undefined;
   log.info('backup started', { target: target.url, timeline: opened.writer.id, isResumed });

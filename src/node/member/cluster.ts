@@ -41,7 +41,7 @@ export function createCluster(
 ): Cluster {
   const { options, schedulePump, redirect, header } = loop;
   const { raft, store, clock, log, metrics, transport, directory, random, roster } = options;
-  const { isStandalone, createsRoot, onRemoved, onDiscard, onFatal } = options;
+  const { onRemoved, onDiscard, onFatal } = options;
   const transfers = new LeaderTransfers({ raft, clock, redirect, header });
   const { successors } = health.fitness;
   const priority = new LeaderPriority({ raft, clock, log, metrics, transport, successors });
@@ -67,15 +67,8 @@ export function createCluster(
   });
   const common = { raft, store, transport, log };
   const mismatch = new MismatchRecord({ raft, directory, clock, log });
-  const standing = new Standing({
-    ...common,
-    directory,
-    clock,
-    isStandalone,
-    createsRoot,
-    onFatal,
-  });
-  const tenure = new TenureClock({ raft, transport, directory, clock });
+  const standing = new Standing(options);
+  const tenure = new TenureClock(options);
   const foreignNodes = new ForeignNodes(clock, log);
   const incarnationGuard = new IncarnationGuard({
     ...common,

@@ -1,7 +1,7 @@
 /**
  * Measures for how long a member's cluster has kept working, and how old its history is (Tenure in
- * include/standing.ts). Only monotonic clocks take part. Members of one history tell each other both
- * durations in every handshake, so they survive a rolling restart.
+ * include/standing.ts). Only monotonic clocks take part. Members of one history tell each other
+ * both durations in every handshake, so they survive a rolling restart.
  *
  * Invariant: `workedMs` errs on the long side and `ageMs` on the short side, because a restore
  * replaces a cluster only if the first is below the second (verdict.ts).

@@ -35,7 +35,7 @@ export type Meeting = {
    *   calls-other    the same, but under an id that this member does not have
    */
   readonly contact: 'answered' | 'in-place' | 'calls' | 'calls-other';
-  /** `outnumbered`: other histories answer at so many voters' addresses that no majority is left. */
+  /** `outnumbered`: other histories hold so many voters' addresses that no majority is left. */
   readonly voters: 'one' | 'several' | 'outnumbered';
   /**
    * How far this member has come since its start:
@@ -164,7 +164,7 @@ function isSuperseded(own: Introduction, peer: Introduction, meeting: Meeting): 
   return !isRestoreOf(peer, own) || (meeting.stage !== 'starting' && hasBeenDown(own, peer));
 }
 
-/** The peer does not compete for this member's place, or the member's data must stay where it is. */
+/** The peer does not compete for this member's place, or a stopped one must keep its data. */
 function isUncontested(own: Introduction, peer: Introduction): boolean {
   return peer.evidence.relation === Relation.Unknown || own.evidence.isStopped;
 }
@@ -212,7 +212,7 @@ function isBlankUnderOtherId(own: Introduction, peer: Introduction, meeting: Mee
   return own.evidence.isBlank && servesWrites(peer) && meeting.contact === 'calls-other';
 }
 
-/** If both are blank, only one gives way: the one that began again, or the one without a majority. */
+/** If both are blank, only one gives way: the one that began again, or has no majority. */
 function isBlankOutranked(own: Introduction, peer: Introduction): boolean {
   const isOutvoted = peer.evidence.hasMajority && !own.evidence.hasMajority;
   return own.evidence.isBlank && (!peer.evidence.isBlank || isRefounded(own, peer) || isOutvoted);
@@ -228,8 +228,8 @@ function isOutnumbered(_own: Introduction, peer: Introduction, { voters }: Meeti
 }
 
 /**
- * A sole voter cannot be outnumbered. It stops only if the peer's cluster has had a directory of its
- * own at this address, because then this member has not run here ever since that cluster began.
+ * A sole voter cannot be outnumbered. It stops only if the peer's cluster has had a directory at
+ * this address, because then this member has not run here ever since that cluster began.
  */
 function isSoleNewcomer(own: Introduction, peer: Introduction, { voters }: Meeting): boolean {
   if (voters !== 'one' || peer.recorded === NO_INCARNATION) return false;

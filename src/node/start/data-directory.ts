@@ -49,55 +49,54 @@ export type EtcdVolume = {
   readonly hasOnlyRegularFiles: boolean;
 };
 
-/**
- * A data directory that this thread has locked. All writes are synchronous. IncarnationStorage adds
- * the incarnation, the conflict, the ancestors, the born id and `saveFormat`.
- */
-export type DataDirectory = IncarnationStorage &
-  StandingFiles & {
-    readonly path: string;
-    readonly walPath: string;
-    readonly storePath: string;
-    /** Whether a WAL may be created: no member has run here, or its data was set aside. */
-    readonly isNew: boolean;
-    /** Other OS users have access to the directory. They may see names and sizes, but no content. */
-    readonly isOpenToOthers: boolean;
-    /**
-     * Whether the identity file said, at the opening, that the data records members' incarnations.
-     * `saveFormat` writes that mark.
-     */
-    readonly holdsIncarnations: boolean;
-    /** For how long an earlier run may have promised not to elect another leader, or 0. */
-    readonly promisedMs: number;
-    /** Persists that duration; 0 removes it. Does nothing after `close`. */
-    readonly savePromise: (promisedMs: number) => void;
-    /**
-     * Defined only if the files were copied from a running member and later put back, so that they
-     * may lack votes and entries. Give the directory a new incarnation before calling this or
-     * `confirm`, because both erase the evidence by which a start detects the copy.
-     */
-    readonly acceptReturnedCopy?: (() => void) | undefined;
-    /** Records that the WAL and the store exist. Later starts then treat a missing WAL as lost. */
-    readonly confirm: () => void;
-    /**
-     * Moves the closed WAL and store aside. The directory must then be closed and opened again.
-     *
-     * @param replacement the directory's new incarnation
-     * @returns where they are now
-     * @throws NodeFault DirectoryUnusable
-     */
-    readonly setAside: (replacement: OwnIncarnation, wallMs: number) => string;
-    /**
-     * Moves the closed WAL aside, and keeps the store. A new WAL may then be created.
-     *
-     * @param replacement the directory's new incarnation
-     * @returns where the WAL is now, or undefined if it had no files
-     * @throws NodeFault DirectoryUnusable
-     */
-    readonly setLogAside: (replacement: OwnIncarnation, wallMs: number) => string | undefined;
-    /** Unlocks the directory. A second call does nothing. */
-    readonly close: () => Promise<void>;
-  };
+/** The incarnation, the born id, and what a directory records about its data. */
+type Records = IncarnationStorage & StandingFiles;
+
+/** A data directory that this thread has locked. Its writes are synchronous. */
+export type DataDirectory = Records & {
+  readonly path: string;
+  readonly walPath: string;
+  readonly storePath: string;
+  /** Whether a WAL may be created: no member has run here, or its data was set aside. */
+  readonly isNew: boolean;
+  /** Other OS users have access to the directory. They may see names and sizes, but no content. */
+  readonly isOpenToOthers: boolean;
+  /**
+   * Whether the identity file said, at the opening, that the data records members' incarnations.
+   * `saveFormat` writes that mark.
+   */
+  readonly holdsIncarnations: boolean;
+  /** For how long an earlier run may have promised not to elect another leader, or 0. */
+  readonly promisedMs: number;
+  /** Persists that duration; 0 removes it. Does nothing after `close`. */
+  readonly savePromise: (promisedMs: number) => void;
+  /**
+   * Defined only if the files were copied from a running member and later put back, so that they
+   * may lack votes and entries. Give the directory a new incarnation before calling this or
+   * `confirm`, because both erase the evidence by which a start detects the copy.
+   */
+  readonly acceptReturnedCopy?: (() => void) | undefined;
+  /** Records that the WAL and the store exist. Later starts then treat a missing WAL as lost. */
+  readonly confirm: () => void;
+  /**
+   * Moves the closed WAL and store aside. The directory must then be closed and opened again.
+   *
+   * @param replacement the directory's new incarnation
+   * @returns where they are now
+   * @throws NodeFault DirectoryUnusable
+   */
+  readonly setAside: (replacement: OwnIncarnation, wallMs: number) => string;
+  /**
+   * Moves the closed WAL aside, and keeps the store. A new WAL may then be created.
+   *
+   * @param replacement the directory's new incarnation
+   * @returns where the WAL is now, or undefined if it had no files
+   * @throws NodeFault DirectoryUnusable
+   */
+  readonly setLogAside: (replacement: OwnIncarnation, wallMs: number) => string | undefined;
+  /** Unlocks the directory. A second call does nothing. */
+  readonly close: () => Promise<void>;
+};
 
 const PROMISE_NAME = 'promise';
 

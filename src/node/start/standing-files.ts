@@ -206,7 +206,7 @@ function readHistoryFile(
   return parent === parentOf(ancestors) ? { origin, ageMs: Number(age) } : undefined;
 }
 
-/** Returns how far the WAL was synced, or 0 if that is unknown. A crash may leave the file empty. */
+/** Returns how far the WAL was synced, or 0 if unknown. A crash may leave the file empty. */
 export function readSyncedFile(files: SmallFiles): LogIndex {
   return Number(files.read('wal-synced')) || 0;
 }

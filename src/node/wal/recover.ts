@@ -219,7 +219,7 @@ export function readShortestLog(options: ReadOptions, names: readonly string[]):
   // record alone may be of data that the previous release has since replaced.
   const syncedIndex = Math.min(options.syncedIndex ?? 0, options.applied?.index ?? 0);
   if (lastIndex >= syncedIndex) return log;
-  const what = `the WAL is an older copy: it ends at entry ${lastIndex}, but had entry ${syncedIndex}`;
+  const what = `the WAL is an older copy: it ends at entry ${lastIndex} instead of ${syncedIndex}`;
   const where = { path: options.directory, remedy: LOST_LOG_REMEDY };
   throw new NodeFault(FaultKind.LogMissing, what, where);
 }

@@ -115,7 +115,7 @@ export async function importDataDir(
 
 /**
  * Returns the directory of the database's WAL. etcd's restore rejects a `--wal-dir` that exists, so
- * operators leave that flag out. The server's `--wal-dir` then has the WAL of the replaced data.
+ * operators leave that flag out.
  *
  * @throws ServerError if the WAL may be older than the database
  */
@@ -125,8 +125,12 @@ async function findWal(dataDir: string, walDir: string, appliedIndex: number): P
     if (segments.length !== 1) return false;
     return readRestoredCluster(await readSegments(segments), appliedIndex) !== undefined;
   };
-  if (walDir !== walDirOf(dataDir) && (await isRestored(walDirOf(dataDir)))) {
-    return walDirOf(dataDir);
+  const inside = walDirOf(dataDir);
+  if (walDir !== inside && (await isRestored(inside))) {
+    if (listSegments(walDir, 0).length === 0) return inside;
+    // etcd may have run on a copy of the restored WAL, and its database need not show that.
+    const choice = 'move the files of the first away after a restore, and otherwise the second';
+    throw new ServerError(`both ${walDir} and ${inside} hold a WAL of etcd: ${choice}`);
   }
   // Releases up to 0.11 left etcd's WAL in place at a takeover.
   const own = ownWalDirOf(walDir);
@@ -188,7 +192,8 @@ async function importFiles(
       const active = await replay(map, to, entries, alarms);
       if (active.some(({ kind }) => kind === AlarmKind.Corrupt)) throw corruptError(dataDir);
       if (v2 !== undefined) v2Warnings = await importV2(config, map, v2);
-      await checkCapacity(config, map, to);
+      // After a disaster there is no etcd to go back to.
+      if (restored === undefined && !isForced) await checkCapacity(config, map, to);
       return map;
     },
   });

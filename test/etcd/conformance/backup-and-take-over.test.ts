@@ -191,6 +191,9 @@ async function takeOver(t: Test, { etcd, directory, data, answers }: History): P
   const snap = join(copy, 'member', 'snap');
   await rm(snap);
   await rename(`${snap}.etcd`, snap);
+  const wal = join(copy, 'member', 'wal');
+  await rename(join(wal, 'etcd.wal'), `${wal}.back`);
+  await rename(`${wal}.back`, wal);
   const back = await startEtcdProcess(t, ['--data-dir', copy]);
   await run(back.endpoint, 'put a 5');
   await back.child.stop('SIGTERM');

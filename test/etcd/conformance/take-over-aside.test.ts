@@ -224,6 +224,9 @@ t.test("etcd's old WAL is never replayed over a restore", needs('etcd', 'etcdctl
   const refused = await runCommand(['etcd', ...flags, ...(await freeUrlFlags())]);
   t.match(refused, { code: 1, errorOutput: /may be from before a takeover.*kvorum etcdutl/ });
   await restore();
+  const ambiguous = await runCommand(['etcd', ...flags, ...(await freeUrlFlags())]);
+  t.match(ambiguous, { code: 1, errorOutput: /both .* hold a WAL of etcd: move the files/ });
+  for (const name of segmentsIn(walDir)) rmSync(join(walDir, name));
   t.equal(await get((await startKvorum()).endpoint), 'saved');
   t.ok(existsSync(path('wal/etcd.wal')));
 });
@@ -264,20 +267,29 @@ t.test('a takeover that cannot work changes nothing', needs('etcd'), async (t) =
   await checkRefused([], new RegExp(`${peer}.*in use|in use.*${peer}`));
 });
 
-t.test('more leases than fit into memory are not taken over', needs('etcdctl'), async (t) => {
-  const { directory, flags, path } = createSite(t);
-  const leases = Array.from({ length: 100_000 }, (_, slot): [Buffer, Buffer] => {
-    const [id, key] = [BigInt(slot + 1), Buffer.alloc(8)];
-    key.writeBigUInt64BE(id);
-    return [key, encodeLease({ id, ttlSeconds: 600, remainingSeconds: 0 })];
-  });
-  const file = join(directory, 'saved');
-  writeFileSync(file, databaseOf({ [Bucket.Lease]: leases }));
-  await etcdctl('', ['snapshot', 'restore', file, '--skip-hash-check', ...flags]);
-  const line = ['etcd', ...flags, ...(await freeUrlFlags()), '--memory-limit-bytes=402653184'];
-  t.match(await runCommand(line), { code: 1, errorOutput: /100000 leases.*--memory-limit-bytes/ });
-  t.notOk(existsSync(path('kvorum')));
-});
+t.test(
+  'more leases than fit into memory are not taken over',
+  needs('etcd', 'etcdctl'),
+  async (t) => {
+    const { directory, flags, path, runEtcd } = createSite(t);
+    const leases = Array.from({ length: 100_000 }, (_, slot): [Buffer, Buffer] => {
+      const [id, key] = [BigInt(slot + 1), Buffer.alloc(8)];
+      key.writeBigUInt64BE(id);
+      return [key, encodeLease({ id, ttlSeconds: 600, remainingSeconds: 0 })];
+    });
+    const file = join(directory, 'saved');
+    writeFileSync(file, databaseOf({ [Bucket.Lease]: leases }));
+    await etcdctl('', ['snapshot', 'restore', file, '--skip-hash-check', ...flags]);
+    // A restore that etcd has not run on is never refused.
+    await runEtcd('v');
+    const line = ['etcd', ...flags, ...(await freeUrlFlags()), '--memory-limit-bytes=402653184'];
+    t.match(await runCommand(line), {
+      code: 1,
+      errorOutput: /100000 leases.*--memory-limit-bytes/,
+    });
+    t.notOk(existsSync(path('kvorum')));
+  },
+);
 
 t.test(
   "v2 keys survive etcd's restore, but no stay on etcd",

@@ -1,7 +1,8 @@
 /**
  * Checks that a working majority of several members, which holds writes, stops for another history
  * only if that one has replaced it by a force or a restore, or is the one whose members it has
- * replaced, or from which it was restored. A copy at another address is no reason, unless nothing shows that it is one.
+ * replaced, or from which it was restored.
+ * A copy at another address is no reason, unless nothing shows that it is one.
  * A majority that is still starting or electing does not stop for a history that its wiped members
  * have begun.
  */
