@@ -92,10 +92,11 @@ t.test('a prefix is restored into the running cluster, after a dry run', async (
   const before = await stateOf(client);
   const line = `backup restore-prefix ${target} --prefix /app/ --revision ${revision}`;
   const changes = '~ "/app/changed"\n+ "/app/deleted"\n! "/app/leased"\n- "/app/new"\n';
-  t.match(await operator.succeed(`${line} --dry-run`), `${changes}Dry run for revision`);
+  const exact = `${line} --delete-extra`;
+  t.match(await operator.succeed(`${exact} --dry-run`), `${changes}Dry run for revision`);
   t.strictSame(await stateOf(client), before);
   t.match(await operator.succeed(`${line} --only-missing`), '1 created, 0 updated, 0 deleted');
-  t.match(await operator.succeed(line), '0 created, 1 updated, 1 deleted, 1 skipped');
+  t.match(await operator.succeed(exact), '0 created, 1 updated, 1 deleted, 1 skipped');
   const values = await operator.succeed('get /ap --prefix');
   t.equal(values, '/app/changed\nold\n/app/deleted\nold\n/app/same\nold\n/apq\nnew\n');
   const many = `backup restore-prefix ${target} --prefix /many/ --revision 1202`;

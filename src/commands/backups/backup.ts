@@ -59,11 +59,18 @@ const BACKUP_PREFIX_FLAGS: Flags = {
     ...TAKES.text,
     describe: 'restore only this key, and not those that start with it',
   },
+  exclude: {
+    ...TAKES.text,
+    array: true,
+    nargs: 1,
+    describe: 'leave the keys under this prefix as they are; may be repeated',
+  },
+  'delete-extra': { type: 'boolean', describe: 'delete the selected keys that the backup lacks' },
   'skip-hash-check': SKIP_HASH_FLAG,
   'dry-run': { type: 'boolean', describe: 'print the differences, and change nothing' },
   'only-missing': {
     type: 'boolean',
-    describe: 'only create deleted keys; keep the keys that were changed or added since',
+    describe: 'only create deleted keys; keep the keys that were changed since',
   },
 };
 

@@ -56,7 +56,7 @@ export class PairSorter {
     return offset + HEADER_BYTES;
   }
 
-  /** Yields all pairs in order. Call it once, after the last `put`. */
+  /** Yields all pairs in order. Call it after the last `put`. */
   *pairs(): Generator<SortedPair, void> {
     const cursors = [readBuffered(this.bytes, this.#sorted()), ...this.#runs.map(readRun)]
       .map((next) => new SortedPair(next))

@@ -272,7 +272,9 @@ t.test('a bulk write whose end state fits a full quota frees space first', async
   const importing = start('app', 'import', records('fit/imported/', growing));
   t.match(await importing.ended, { exitCode: 0, err: /imported 200 keys/ });
   const restore = `backup restore-prefix ${target} --prefix fit/restored/ --revision ${revision}`;
-  t.match(await start('ops', restore).ended, { out: /200 created, 0 updated, 200 deleted/ });
+  t.match(await start('ops', `${restore} --delete-extra`).ended, {
+    out: /200 created, 0 updated, 200 deleted/,
+  });
   const mirroring = start('ops', mirror('ops', 'fit/from/', 'fit/to/'));
   let isOver = false;
   void mirroring.ended.then(() => {

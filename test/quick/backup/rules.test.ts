@@ -104,18 +104,19 @@ t.test('links and heads of an unknown version or shape are named', async (t) => 
 t.test('`backup restore-prefix` reports only the keys that it has written', async (t) => {
   const txn = async ({ when }: { when: { key: Buffer }[] }) => {
     if (when.length > 2) throw new KvorumError(ErrorCode.TooManyOperations);
-    return { succeeded: when.every(({ key }) => `${key}` !== 'd') };
+    if (when.some(({ key }) => `${key}` === 'd')) throw new KvorumError(ErrorCode.NoSpace);
+    return { succeeded: true };
   };
   const done: string[] = [];
   const writes = new GuardedWrites(
     { txn } as unknown as Client,
-    ({ key }) => done.push(`${key}`),
+    (_outcome, key) => done.push(`${key}`),
     new AbortController().signal,
   );
   for (const key of 'abcde') {
     await writes.add({ kind: 'delete', key: Buffer.from(key), saved: undefined, modRevision: 1 });
   }
-  await t.rejects(writes.send(), /stopped after 2 keys: another client changed/);
+  await t.rejects(writes.send(), /stopped after 2 keys: .*space exceeded.*run the command again/);
   t.strictSame(done, ['a', 'b']);
 });
 

@@ -1,16 +1,21 @@
 /** Compares a prefix or a key in a backup with a running cluster, in bounded memory. */
 
+import { setImmediate } from 'node:timers/promises';
 import type { Client, Page } from '../../../../include/client.ts';
 import type { KeyValue } from '../../../../include/kvstore.ts';
+import { hasPrefix } from '../../../base/key-prefix.ts';
 import { outwaitRateLimit } from '../../../client/operations/retry.ts';
 import { patientPages } from '../../../transfer/patient-pages.ts';
 
 /** Leases whose existence is remembered. */
 const LEASES_CACHED_MAX = 100_000;
 
-/** What a restore does to one key. It skips a key whose lease has ended, as it would be gone. */
+/** What a restore can do to a key. It skips a key whose lease has ended, as it would be gone. */
+export const DIFFERENCE_KINDS = ['create', 'update', 'delete', 'skip'] as const;
+
+/** What a restore does to one key. */
 export type Difference = {
-  readonly kind: 'create' | 'update' | 'delete' | 'skip';
+  readonly kind: (typeof DIFFERENCE_KINDS)[number];
   readonly key: Buffer;
   /** The pair in the backup, if it has one. */
   readonly saved: KeyValue | undefined;
@@ -25,6 +30,8 @@ export type Scope = {
   readonly key: Buffer;
   /** Compares all keys that start with `key`. */
   readonly prefix: boolean;
+  /** Ignores keys that start with one of these. */
+  readonly excluded: readonly Buffer[];
   /** Ignores keys that the cluster has. */
   readonly onlyMissing: boolean;
   readonly signal: AbortSignal;
@@ -34,19 +41,19 @@ export type Scope = {
 export async function* findDifferences(
   backup: Pick<Client, 'pages'>,
   client: Client,
-  { key, prefix, onlyMissing, signal }: Scope,
+  { key, prefix, excluded, onlyMissing, signal }: Scope,
 ): AsyncIterable<Difference> {
   const leases = new Map<bigint, boolean>([[0n, true]]);
   const hasLease = async (id: bigint): Promise<boolean> => {
-    const lookUp = () => outwaitRateLimit(client, signal, () => client.leaseTimeToLive(id));
-    const exists = leases.get(id) ?? (await lookUp()).ttlSeconds >= 0;
+    const exists = leases.get(id) ?? (await leaseExists(client, id, signal));
     if (leases.size < LEASES_CACHED_MAX) leases.set(id, exists);
     return exists;
   };
   for await (const [saved, live] of pairUp(
-    pairsOf(backup.pages(key, { prefix })),
-    patientPages(client, key, { prefix, signal }),
+    pairsOf(backup.pages(key, { prefix }), signal),
+    patientPages(client, key, { prefix, keysOnly: onlyMissing, signal }),
   )) {
+    if (excluded.some((each) => hasPrefix((saved ?? live)!.key, each))) continue;
     if (live !== undefined && onlyMissing) continue;
     if (live && saved?.value.equals(live.value) && saved.lease === live.lease) continue;
     const write = live === undefined ? 'create' : 'update';
@@ -60,6 +67,15 @@ export async function* findDifferences(
       freesSpace,
     };
   }
+}
+
+/** Returns whether the cluster has a lease. */
+export async function leaseExists(
+  client: Pick<Client, 'leaseTimeToLive'>,
+  id: bigint,
+  signal: AbortSignal,
+): Promise<boolean> {
+  return (await outwaitRateLimit(client, signal, () => client.leaseTimeToLive(id))).ttlSeconds >= 0;
 }
 
 /** Yields each key's pair in the backup and in the cluster. The cluster is read at one revision. */
@@ -82,6 +98,14 @@ async function* pairUp(
   for (; saved !== undefined; saved = await next()) yield [saved, undefined];
 }
 
-async function* pairsOf(pages: AsyncIterable<Page>): AsyncGenerator<KeyValue, undefined> {
-  for await (const { kvs } of pages) yield* kvs;
+async function* pairsOf(
+  pages: AsyncIterable<Page>,
+  signal: AbortSignal,
+): AsyncGenerator<KeyValue, undefined> {
+  for await (const { kvs } of pages) {
+    yield* kvs;
+    // A backup is read without I/O, so nothing else would let an interrupt arrive.
+    await setImmediate();
+    signal.throwIfAborted();
+  }
 }

@@ -158,7 +158,10 @@ t.test('--exact-key restores one key from every backup, and no other', async (t)
     exitCode: 0,
     err: 'Warning: neither the backup nor the cluster has the key "d"',
   });
-  t.match(await online.succeed(`${restore} --prefix db`), /^~ "db"\n- "db-new"\n~ "db-replica"\n/);
+  t.match(
+    await online.succeed(`${restore} --prefix db --delete-extra`),
+    /^~ "db"\n~ "db-replica"\n- "db-new"\n/,
+  );
 });
 
 t.test('get reads a target as of a time', async (t) => {
