@@ -15,6 +15,7 @@ import {
 } from '../../base/quantities.ts';
 import { checkEndpointList, formatEndpoint, parseEndpoint } from '../../client/routing/endpoint.ts';
 import { isZone, ZONE_FORM } from '../../model/placement.ts';
+import { isPrefixPattern } from '../../rpc/codecs/protected-keys.ts';
 import { formatUrl, secureIf } from '../urls.ts';
 
 /** The type of a setting whose parsed value is a T. */
@@ -52,6 +53,12 @@ export const FILE: SettingType<string> = text('a file path');
 export const ZONE: SettingType<string> = {
   ...text(ZONE_FORM),
   parse: (given) => (isZone(given) ? given : undefined),
+};
+
+/** A key prefix, which may have wildcards. */
+export const PREFIX_PATTERN: SettingType<string> = {
+  ...text('a key prefix'),
+  parse: (given) => (isPrefixPattern(given) ? given : undefined),
 };
 
 /** One of a fixed set of words. */

@@ -61,6 +61,7 @@ import {
   integer,
   LISTEN_URL,
   listOf,
+  PREFIX_PATTERN,
   QUOTA,
   type SettingType,
   size,
@@ -378,9 +379,11 @@ const LIMITS_SETTINGS = inGroup(SettingGroup.Limits, {
     description: 'Memory from which buffer limits are derived, and near which writes slow down',
   },
   'protected-prefixes': {
-    type: listOf(text('a key prefix'), 'a list of key prefixes'),
+    type: listOf(PREFIX_PATTERN, 'a list of key prefixes, in which a / follows each *'),
     default: LIMITS.protectedPrefixes,
-    description: 'Key prefixes whose requests do not wait behind a flood on the same connection',
+    description:
+      'Key prefixes whose requests do not wait behind a flood on the same connection; a * before ' +
+      'a slash matches any name, as in /*/leases/',
   },
   'connections-max': {
     type: CONNECTION_COUNT,

@@ -198,6 +198,16 @@ t.test('an exceeded limit rejects every protocol, and spares what must go on', a
   await t.resolves(root.put('secret/a', VALUE), 'a denied request uses none of the rate');
 });
 
+t.test("a protected pattern spares every tenant's leases", async (t) => {
+  const { client } = await startStage(t, {
+    limits: { ...LIMITS, protectedPrefixes: ['/*/leases/'] },
+  });
+  await client.setRateLimit({ prefix: '/shop/' }, TINY);
+  await client.put('/shop/pods/a', VALUE);
+  await client.put('/shop/leases/a', VALUE);
+  t.match(await metricsOf(client), /exceeded_total{.*} 0/);
+});
+
 t.test('a log-only limit counts and logs, and rejects nothing', async (t) => {
   const { client } = await startStage(t);
   await client.setRateLimit({ prefix: 'a' }, { ...TINY, watchesMax: 1, isLogOnly: true });

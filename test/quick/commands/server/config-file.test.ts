@@ -98,6 +98,10 @@ for (const [content, message] of [
   ['cert-file:\n  path: a', ':1: cert-file is a map: expected a file path'],
   ['id: 1\nname:\u00a0a', ':2: a no-break space follows the colon'],
   ['protected-prefixes: []', ':1: protected-prefixes is an empty list: expected '],
+  [
+    'protected-prefixes: [/a/*]',
+    ':1: protected-prefixes "/a/*": expected a list of key prefixes, in',
+  ],
   ['cors: *', ':1: invalid YAML: '],
   ['cors: *.example', ':1: cors is an alias without an anchor'],
   ['listen: nowhere', ':1: listen: bad endpoint "nowhere"'],
