@@ -41,11 +41,14 @@ export type UsageOptions = CallOptions & {
   readonly onProgress?: (report: UsageReport) => void;
 };
 
-/** Usage, quotas and rate limits. They need the root role, and ignore a client's namespace. */
+/** Usage, quotas and rate limits. All but `quotas` need the root role. They ignore a namespace. */
 export type QuotaRequests = {
   /** Scans the keys under a prefix, or all keys, and reports which prefixes use the most space. */
   readonly usage: (prefix?: Bytes, options?: UsageOptions) => Promise<UsageReport>;
-  /** Lists the quotas with their usage, and the rate limits. */
+  /**
+   * Lists the quotas with their usage, and the rate limits. A user without the root role gets its
+   * own limit, and those of the prefixes that it may read in full.
+   */
   readonly quotas: (options?: CallOptions) => Promise<QuotaListReply>;
   /** Creates the quota of a prefix, or replaces all its levels. */
   readonly setQuota: (

@@ -10,6 +10,8 @@
 const SINCE_VERSION = {
   /** A client does not take the reply to ALARM_LIST as proof that the node has every write. */
   'early-alarm-list': 15,
+  /** The reply to QUOTA_LIST ends with the ids of the limits. */
+  'limit-ids': 15,
   /** An introduction ends with the origin and the durations of the sender's history. */
   tenure: 15,
 };

@@ -36,7 +36,7 @@ export type Limits = {
   readonly protectedPrefixes: readonly string[];
   /**
    * What identifies a quota or rate limit in metrics (--metrics-limit-labels). `auto` names only
-   * prefixes, and only while authentication is disabled.
+   * prefixes, and only while authentication is disabled. `position` names none: it shows ids.
    */
   readonly limitLabels: 'auto' | 'name' | 'position';
 };

@@ -83,10 +83,15 @@ export type QuotaChange =
 /** Starts enforcing a quota. `id` is the index of the entry that created it. */
 export type QuotaActivation = { readonly id: number };
 
-/** All quotas, sorted by prefix, and all rate limits, sorted by scope and target. */
+/** The quotas, sorted by prefix, and the rate limits, sorted by scope and target. */
 export type QuotaReport = {
   readonly quotas: readonly QuotaStatus[];
   readonly rateLimits: readonly RateLimit[];
+  /**
+   * The id of each quota, and then of each rate limit. Metrics that hide a name show it instead.
+   * Absent if there is no limit, or the member runs 0.11.
+   */
+  readonly ids?: readonly string[];
 };
 
 /** A store's quotas and rate limits. */

@@ -139,7 +139,7 @@ groups:
             The prefix "{{ $labels.prefix }}" of {{ $labels.job }} holds {{ $value | humanize }}
             {{ $labels.resource }}, which is above its soft level or near its hard level.
           remedy: >-
-            A number is a row of `kvorum quota list`. See what has grown with
+            `kvorum quota list --ids` explains an id. See what has grown with
             `kvorum usage PREFIX`. Delete keys or raise the quota.
       - alert: KvorumPrefixQuotaRejecting
         expr: |
@@ -150,7 +150,7 @@ groups:
         annotations:
           summary: The quota of the prefix "{{ $labels.prefix }}" of {{ $labels.job }} rejects writes.
           remedy: >-
-            A number is a row of `kvorum quota list`. Find the writer with `kvorum clients load`.
+            `kvorum quota list --ids` explains an id. Find the writer with `kvorum clients load`.
             Delete keys or raise the quota.
       - alert: KvorumDiskNearlyFull
         expr: |
@@ -215,7 +215,7 @@ groups:
             Clients of {{ $labels.instance }} keep exceeding the rate limit of the
             {{ $labels.scope }} {{ $labels.target }} (mode {{ $labels.mode }}).
           remedy: >-
-            A number is a row of `kvorum rate-limit list`. Find the client with
+            `kvorum rate-limit list --ids` explains an id. Find the client with
             `kvorum clients load`, and fix it or raise the limit.
       - alert: KvorumFileDescriptorsNearlyExhausted
         expr: process_open_fds{job=~".*kvorum.*"} / process_max_fds{job=~".*kvorum.*"} > 0.8

@@ -7,6 +7,7 @@ import { openInvocation } from '../line/context.ts';
 import { byteSizeFlag, countFlag } from '../line/flag-values.ts';
 import { withInterruptCleanup } from '../line/interrupts.ts';
 import { ProgressLine } from '../terminal/progress-line.ts';
+import { LIST_FLAGS, listLimits } from './limit-lists.ts';
 
 const setCommand = defineCommand({
   summary: 'create the quota of a prefix, or replace all its levels',
@@ -62,13 +63,14 @@ const setCommand = defineCommand({
 });
 
 const listCommand = defineCommand({
-  summary: 'list all quotas with their usage',
+  summary: 'list the quotas that the user may see, with their usage',
   usage: '[flags]',
+  flags: LIST_FLAGS,
   examples: ['kvorum quota list'],
   run: async (argv, context) => {
     rejectPositionals(argv, 2);
     const { client, printer } = await openInvocation(context, argv, 'quotaList');
-    printer.quotaList(await client.quotas());
+    printer.quotaList(await listLimits(client, argv.ids));
   },
 });
 

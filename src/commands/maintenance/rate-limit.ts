@@ -9,6 +9,7 @@ import { rejectArguments } from '../line/errors.ts';
 import { byteSizeFlag, countFlag } from '../line/flag-values.ts';
 import { checkText } from '../line/process-input.ts';
 import { warnOfUnknownUser } from '../line/unknown-names.ts';
+import { LIST_FLAGS, listLimits } from './limit-lists.ts';
 
 const USAGE = ['[flags] user <name>', '[flags] prefix <prefix>'];
 
@@ -56,13 +57,14 @@ const setCommand = defineCommand({
 });
 
 const listCommand = defineCommand({
-  summary: 'list all rate limits',
+  summary: 'list the rate limits that the user may see',
   usage: '[flags]',
+  flags: LIST_FLAGS,
   examples: ['kvorum rate-limit list'],
   run: async (argv, context) => {
     rejectPositionals(argv, 2);
     const { client, printer } = await openInvocation(context, argv, 'rateLimitList');
-    printer.rateLimitList(await client.quotas());
+    printer.rateLimitList(await listLimits(client, argv.ids));
   },
 });
 

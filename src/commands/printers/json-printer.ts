@@ -90,8 +90,14 @@ const JSON_FORMS: Forms<Json | undefined> = {
     omitted: omittedCount,
     largest: largest.map(({ key, sizeBytes }) => ({ key, bytes: sizeBytes })),
   }),
-  quotaList: (reply) => withHeader(reply, { quotas: reply.quotas.map(quotaJson) }),
-  rateLimitList: (reply) => withHeader(reply, { rate_limits: reply.rateLimits.map(limitJson) }),
+  quotaList: (reply) =>
+    withHeader(reply, { quotas: reply.quotas.map((each, at) => quotaJson(each, reply.ids?.[at])) }),
+  rateLimitList: (reply) =>
+    withHeader(reply, {
+      rate_limits: reply.rateLimits.map((each, at) =>
+        limitJson(each, reply.ids?.[reply.quotas.length + at]),
+      ),
+    }),
   limitChanged: (reply) => withHeader(reply),
   alarms: (reply) => {
     const alarms = listAlarms(reply).map(({ nodeId, kind }) =>
@@ -299,8 +305,9 @@ function usageJson({ prefix, keys, liveBytes, historyBytes }: PrefixUsage): Json
   return { prefix, keys, live_bytes: liveBytes, history_bytes: historyBytes };
 }
 
-function quotaJson(quota: QuotaStatus): Json {
+function quotaJson(quota: QuotaStatus, id: string | undefined): Json {
   return {
+    ...(id !== undefined && { id }),
     prefix: quota.prefix,
     state: quotaStateOf(quota),
     keys: { used: quota.usedKeys, soft: quota.softKeys, hard: quota.hardKeys },
@@ -310,8 +317,9 @@ function quotaJson(quota: QuotaStatus): Json {
   };
 }
 
-function limitJson(limit: RateLimit): Json {
+function limitJson(limit: RateLimit, id: string | undefined): Json {
   return {
+    ...(id !== undefined && { id }),
     [limit.scope]: limit.scope === 'user' ? limit.target.toString() : limit.target,
     requests_per_second: limit.requestsPerSecond,
     bytes_per_second: limit.bytesPerSecond,

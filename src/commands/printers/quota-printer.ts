@@ -15,12 +15,21 @@ const LIMIT_HEADERS = ['requests/s', 'bytes/s', 'watches', 'mode', 'applies to']
 export function quotaForms(
   draw: typeof drawTable = drawColumns,
 ): Pick<Forms<Text>, 'usage' | 'quotaList' | 'rateLimitList' | 'limitChanged'> {
+  const drawWithIds = (headers: string[], rows: string[][], ids?: readonly string[]): string =>
+    ids === undefined
+      ? draw(headers, rows)
+      : draw(
+          ['id', ...headers],
+          rows.map((cells, at) => [ids[at] ?? '', ...cells]),
+        );
   return {
     usage: (report) => drawUsage(report, draw),
-    quotaList: ({ quotas }) =>
-      quotas.length === 0 ? 'No quotas\n' : draw(QUOTA_HEADERS, quotas.map(quotaCells)),
-    rateLimitList: ({ rateLimits: limits }) =>
-      limits.length === 0 ? 'No rate limits\n' : draw(LIMIT_HEADERS, limits.map(limitCells)),
+    quotaList: ({ quotas, ids }) =>
+      quotas.length === 0 ? 'No quotas\n' : drawWithIds(QUOTA_HEADERS, quotas.map(quotaCells), ids),
+    rateLimitList: ({ quotas, rateLimits: limits, ids }) =>
+      limits.length === 0
+        ? 'No rate limits\n'
+        : drawWithIds(LIMIT_HEADERS, limits.map(limitCells), ids?.slice(quotas.length)),
     limitChanged: (_reply, done, target) =>
       'user' in target
         ? `${done} for user ${printable(target.user)}\n`

@@ -14,6 +14,7 @@ import {
   ConnectionRole,
   ErrorCode,
   type ForwardedPrincipal,
+  FrameType,
   KvorumError,
   type Redirect,
   type Reply,
@@ -78,6 +79,7 @@ export class ClientResponder implements Responder {
   wantsForwarding = false;
   /** False for an older client, which lists the alarms to wait for all writes before a snapshot. */
   readonly listsAlarmsEarly: boolean;
+  readonly #knowsLimitIds: boolean;
   readonly #forwarder: Forwarder | undefined;
   /** Passes on the leader's responses. They bypass the audit log, because the leader logs them. */
   readonly #relay: Forwarded['responder'] = {
@@ -101,6 +103,7 @@ export class ClientResponder implements Responder {
     this.#parts = parts;
     this.#forwarder = forwarder;
     this.listsAlarmsEarly = supports(hello?.version ?? 0, 'early-alarm-list');
+    this.#knowsLimitIds = supports(hello?.version ?? 0, 'limit-ids');
     const isMember = hello?.role === ConnectionRole.Member && hello.nodeId !== NO_NODE;
     this.follower = isMember ? new FollowerConnection(member, connection, hello) : undefined;
     this.onProposed = this.follower?.onProposed;
@@ -204,7 +207,12 @@ export class ClientResponder implements Responder {
   respond(id: number, reply: Reply, isWrite = false): void {
     this.audit?.responded(id, reply);
     this.follower?.sendCommit();
-    this.#writeReply(id, reply, isWrite);
+    const dropsIds = reply.type === FrameType.QuotaList && !this.#knowsLimitIds;
+    this.#writeReply(
+      id,
+      dropsIds ? { ...reply, body: { ...reply.body, ids: [] } } : reply,
+      isWrite,
+    );
   }
 
   #writeReply(id: number, reply: Reply, isWrite: boolean): void {

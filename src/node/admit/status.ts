@@ -7,7 +7,7 @@ import { reportAlarms } from '../../model/alarms.ts';
 import { clientFamilies } from '../clients/client-families.ts';
 import type { Member } from '../member/member.ts';
 import { memberFamilies } from '../metrics/member-families.ts';
-import { limitLabelsOf, quotaFamilies } from '../metrics/quota-families.ts';
+import { quotaFamilies } from '../metrics/quota-families.ts';
 import * as core from '../raft/raft.ts';
 import { stateOf } from '../standing/member-state.ts';
 
@@ -15,7 +15,7 @@ import { stateOf } from '../standing/member-state.ts';
 export function metricsOf(member: Member): MetricFamily[] {
   return [
     ...ownMetricsOf(member),
-    ...quotaFamilies(member.store.quotas.list(), limitLabelsOf(member, 'prefix')),
+    ...quotaFamilies(member.store.quotas.list(), member),
     ...clientFamilies(member.clients, member),
   ];
 }

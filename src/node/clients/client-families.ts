@@ -2,7 +2,7 @@
 
 import type { MetricFamily } from '../../../include/metrics.ts';
 import { counter, gauge } from '../../base/metrics.ts';
-import { type LabelSources, limitLabel, limitLabelsOf } from '../metrics/quota-families.ts';
+import { type LabelSources, limitLabel } from '../metrics/quota-families.ts';
 import type { Clients } from './clients.ts';
 import type { Limiter } from './limiter.ts';
 
@@ -11,13 +11,9 @@ export function clientFamilies(
   { limits, blocks, blockedCount }: Clients,
   member: LabelSources,
 ): MetricFamily[] {
-  const targetOf = (limiter: Limiter): string => {
-    const { scope, target } = limiter.limit;
-    return limitLabel(target, limits.all.indexOf(limiter), limitLabelsOf(member, scope));
-  };
   const labelsOf = (limiter: Limiter): (readonly [string, string])[] => [
     ['scope', limiter.limit.scope],
-    ['target', targetOf(limiter)],
+    ['target', limitLabel(member, limiter.limit.scope, limiter.limit.target)],
     ['mode', limiter.limit.isLogOnly ? 'log-only' : 'enforce'],
   ];
   const exceeded = limits.all.map((each) => ({

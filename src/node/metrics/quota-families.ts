@@ -1,36 +1,40 @@
 /** The metrics of prefix quotas. Only the prefixes that have a quota become labels. */
 
-import type { QuotaStatus, Store } from '../../../include/kvstore.ts';
+import type { QuotaStatus, RateLimit, Store } from '../../../include/kvstore.ts';
 import type { Limits } from '../../../include/limits.ts';
 import type { MetricFamily, MetricSample } from '../../../include/metrics.ts';
 import { bytesToText } from '../../base/byte-text.ts';
 import { counter, gauge } from '../../base/metrics.ts';
 import { printable } from '../../base/printable.ts';
-
-/** What identifies a quota or rate limit in metrics. */
-export type LimitLabels = 'name' | 'position';
+import { limitIdOf } from './limit-ids.ts';
 
 /** What decides a member's labels. */
 export type LabelSources = {
-  readonly options: { readonly limits: Limits };
+  readonly options: { readonly limits: Limits; readonly clusterId: bigint };
   readonly store: Pick<Store, 'auth'>;
 };
 
-/** Returns the labels for the limits of prefixes and of users. Metrics need no login. */
-export function limitLabelsOf(
-  { options, store }: LabelSources,
-  scope: 'prefix' | 'user',
-): LimitLabels {
-  const { limitLabels } = options.limits;
-  if (limitLabels !== 'auto') return limitLabels;
-  return scope === 'user' || store.auth.status().isEnabled ? 'position' : 'name';
+/** Returns the label of a quota or rate limit: its name, or its id. Metrics need no login. */
+export function limitLabel(
+  { options: { limits, clusterId }, store: { auth } }: LabelSources,
+  scope: RateLimit['scope'] | 'quota',
+  target: Buffer,
+): string {
+  const isPublic = scope !== 'user' && !auth.status().isEnabled;
+  const isNamed = limits.limitLabels === 'auto' ? isPublic : limits.limitLabels === 'name';
+  if (!isNamed) return limitIdOf(auth, clusterId, scope, target);
+  // Doubling backslashes keeps the labels of different targets distinct.
+  return printable(bytesToText(target).replaceAll('\\', '\\\\'));
 }
 
 type Amounts = Readonly<Record<'keys' | 'bytes', number>>;
 
 /** Returns the families, which have no samples if there is no quota. */
-export function quotaFamilies(quotas: readonly QuotaStatus[], labels: LimitLabels): MetricFamily[] {
-  const prefixes = quotas.map(({ prefix }, slot) => limitLabel(prefix, slot, labels));
+export function quotaFamilies(
+  quotas: readonly QuotaStatus[],
+  member: LabelSources,
+): MetricFamily[] {
+  const prefixes = quotas.map(({ prefix }) => limitLabel(member, 'quota', prefix));
   const byMode = (measure: (quota: QuotaStatus) => number): MetricSample[] =>
     quotas.map((quota, slot) => ({
       labels: [
@@ -79,11 +83,4 @@ export function quotaFamilies(quotas: readonly QuotaStatus[], labels: LimitLabel
       byMode(({ exceededCount }) => exceededCount),
     ),
   ];
-}
-
-/** Returns the label of a quota or rate limit. @param slot its place in their list, from 0 */
-export function limitLabel(target: Buffer, slot: number, labels: LimitLabels): string {
-  if (labels === 'position') return String(slot + 1);
-  // Doubling backslashes keeps the labels of different targets distinct.
-  return printable(bytesToText(target).replaceAll('\\', '\\\\'));
 }

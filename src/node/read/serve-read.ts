@@ -43,6 +43,7 @@ import type { Lessor } from '../leases/lessor.ts';
 import type { V2Clock } from '../leases/v2-clock.ts';
 import type { FlowControl, Responder } from '../respond/responder.ts';
 import { authorize } from '../state-machine/authorize.ts';
+import { listLimits } from './list-limits.ts';
 import type { LongReads } from './long-reads.ts';
 import type { PendingChanges } from './pending-changes.ts';
 import type { Read, Round } from './read-index-queue.ts';
@@ -110,8 +111,14 @@ export function serveRead(member: ReadContext, read: Read, round: Round | undefi
       respond(member, responder, id, request.type, reportAlarms(member.alarms()));
       break;
     case FrameType.QuotaList: {
-      const { list, rateLimits } = store.quotas;
-      respond(member, responder, id, request.type, { quotas: list(), rateLimits: rateLimits() });
+      const { clusterId } = member.header(store.revision());
+      respond(
+        member,
+        responder,
+        id,
+        request.type,
+        listLimits(store, clusterId, responder.principal),
+      );
       break;
     }
     case FrameType.Times:

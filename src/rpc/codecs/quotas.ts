@@ -5,6 +5,7 @@ import {
   type Quota,
   QuotaAction,
   type QuotaChange,
+  type QuotaReport,
   RATE_LIMIT_SCOPES,
   type RateLimit,
   USAGE_DEPTH_MAX,
@@ -56,10 +57,34 @@ const QUOTA_USAGE = f.record({
   exceededCount: f.u64('exceeded', 'Writes above a hard level that this node has applied'),
 });
 
-export const QUOTA_LIST_REPLY = f.record({
-  quotas: f.list('quotas', f.join(QUOTA, QUOTA_USAGE)),
-  rateLimits: f.list('rate limits', RATE_LIMIT),
-});
+const IDS = f.list(
+  'ids',
+  f.text(
+    'id',
+    'The label of a quota, or after those of a rate limit, in metrics that hide its name',
+  ),
+  'Absent if 0, and for a client of version 14.',
+);
+
+const TRAILING_IDS: f.Field<Pick<QuotaReport, 'ids'>> = {
+  rows: IDS.rows,
+  bytesMin: 0,
+  put: (writer, { ids = [] }) => {
+    if (ids.length > 0) IDS.put(writer, ids);
+  },
+  read: (body) => {
+    const ids = body.leftBytes > 0 ? IDS.read(body) : [];
+    return ids.length > 0 ? { ids } : {};
+  },
+};
+
+export const QUOTA_LIST_REPLY = f.join(
+  f.record({
+    quotas: f.list('quotas', f.join(QUOTA, QUOTA_USAGE)),
+    rateLimits: f.list('rate limits', RATE_LIMIT),
+  }),
+  TRAILING_IDS,
+);
 
 /** A cursor is a key with a short header. */
 const CURSOR_BYTES_MAX = KEY_BYTES_MAX + 16;

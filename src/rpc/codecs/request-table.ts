@@ -419,7 +419,7 @@ export const REQUESTS = {
     reply: withHeader(quotas.QUOTA_LIST_REPLY),
     ...NODE_REQUEST,
     admission: 'read',
-    permission: 'root',
+    permission: 'user',
     audit: { name: 'quota-list', isChange: false },
   },
   [FrameType.Usage]: {

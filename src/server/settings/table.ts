@@ -762,8 +762,8 @@ const MONITORING_SETTINGS = inGroup(SettingGroup.Monitoring, {
     type: choice(['auto', 'name', 'position']),
     default: LIMITS.limitLabels,
     description:
-      'Label quotas and rate limits in metrics by name or position; auto names only prefixes, ' +
-      'and only without authentication',
+      'Label quotas and rate limits in metrics by name, or with position by an anonymous id; ' +
+      'auto names only prefixes, and only without authentication',
   },
   'enable-distributed-tracing': {
     type: BOOLEAN,

@@ -65,6 +65,20 @@ t.test('rate limits are set, replaced and deleted, and prevent a downgrade', asy
   t.strictSame((await client.quotas()).rateLimits, []);
 });
 
+t.test('--ids prints the ids of quotas and of rate limits', async (t) => {
+  await client.setQuota('q', { hardKeys: 1 });
+  await client.setRateLimit({ user: 'x' }, { watchesMax: 1 });
+  const [quota, limit] = (await client.quotas()).ids!;
+  t.match((await run('quota list --ids')).out, new RegExp(`^ +ID .*\n${quota} .* q\n$`));
+  t.match((await run('rate-limit list --ids')).out, new RegExp(`\n${limit} .* user x\n$`));
+  t.match(JSON.parse((await run('quota list --ids -w json')).out).quotas, [{ id: quota }]);
+  t.match(JSON.parse((await run('rate-limit list --ids -w json')).out).rate_limits, [
+    { id: limit },
+  ]);
+  await client.deleteQuota('q');
+  await client.deleteRateLimit({ user: 'x' });
+});
+
 t.test('invalid arguments are rejected with a message', async (t) => {
   for (const [line, message] of Object.entries({
     'quota set a': 'needs a hard or soft level',

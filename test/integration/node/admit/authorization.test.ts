@@ -96,7 +96,7 @@ t.test('a user can do what the roles permit, and no admin operation', async (t) 
   t.strictSame(refused, [
     ...['compact', 'sessions', 'hashKv', 'metrics', 'setLogLevel', 'logTail'],
     ...['clients', 'blockClients', 'snapshot', 'moveLeader', 'changeMembers'],
-    ...['usage', 'quotas', 'setQuota', 'changeAuth'],
+    ...['usage', 'setQuota', 'changeAuth'],
   ]);
   t.equal((await (ann as OperatorClient).standing()).dataDir, '', 'only root learns the path');
   t.not((await (root as OperatorClient).standing()).dataDir, '');
@@ -104,6 +104,31 @@ t.test('a user can do what the roles permit, and no admin operation', async (t) 
   await t.rejects(ann.put('b', '2'), { code: ErrorCode.PermissionDenied });
   const all = await outcomes(root);
   t.strictSame(new Set(Object.values(all)), new Set(['ok']), JSON.stringify(all));
+});
+
+t.test('a user sees its own limits and their usage, and no others', async (t) => {
+  const { root, ann } = await startWithAnn(t, '/ann/', '/ann0');
+  const operator = root as OperatorClient;
+  await root.put('/ann/a', 'value');
+  for (const prefix of ['', '/ann', '/ann/', '/ann/logs/', '/bob/']) {
+    await operator.setQuota(prefix, { hardKeys: 10 });
+    await operator.setRateLimit({ prefix }, { watchesMax: 1 });
+  }
+  for (const user of ['ann', 'bob']) await operator.setRateLimit({ user }, { watchesMax: 1 });
+  const { quotas, rateLimits, ids } = await (ann as OperatorClient).quotas();
+  t.strictSame(
+    quotas.map(({ prefix, usedBytes }) => `${prefix} ${usedBytes}`),
+    ['/ann/ 11', '/ann/logs/ 0'],
+  );
+  t.strictSame(
+    rateLimits.map(({ target }) => `${target}`),
+    ['ann', '/ann/', '/ann/logs/'],
+  );
+  const all = await operator.quotas();
+  t.strictSame(
+    ids,
+    [2, 3, 5, 9, 10].map((at) => all.ids![at]),
+  );
 });
 
 t.test('a list of leases leaves out those with an unreadable key', async (t) => {

@@ -143,15 +143,16 @@ t.test('a gateway learns which limit a request has met', async (t) => {
   t.strictSame(prefixes.map(idsOf), [[0], [1]]);
 });
 
-t.test('metrics can label limits by position, and HTTP 429 says when to retry', async (t) => {
+t.test('metrics can label limits by id, and HTTP 429 says when to retry', async (t) => {
   const { client, gateways } = await startStage(t, {
     limits: { ...LIMITS, limitLabels: 'position' },
   });
   await client.setQuota('/acme/', { hardBytes: 1 });
   await client.setRateLimit({ user: 'acme' }, { watchesMax: 1 });
   const metrics = await metricsOf(client);
-  t.match(metrics, 'kvorum_quota_hard_limit{prefix="1",resource="bytes"} 1');
-  t.match(metrics, 'kvorum_rate_limit_watches{scope="user",target="1",mode="enforce"} 0');
+  const [quota, limit] = (await client.quotas()).ids!;
+  t.match(metrics, `kvorum_quota_hard_limit{prefix="${quota}",resource="bytes"} 1`);
+  t.match(metrics, `kvorum_rate_limit_watches{scope="user",target="${limit}",mode="enforce"} 0`);
   t.notMatch(metrics, 'acme');
   await client.watch('/w').created;
   await client.setRateLimit({ prefix: '/w' }, { watchesMax: 1 });
@@ -188,7 +189,10 @@ t.test('an exceeded limit rejects every protocol, and spares what must go on', a
     root.compact(revision),
   ]);
   t.match(await put((await root.logIn('ann', PASSWORD)).token), /^200/);
-  t.match(await metricsOf(root), /exceeded_total{scope="user",target="1",mode="enforce"} [1-9]/);
+  t.match(
+    await metricsOf(root),
+    /exceeded_total{scope="user",target="\w{12}",mode="enforce"} [1-9]/,
+  );
   await root.deleteRateLimit({ user: 'root' });
   t.match(await put(token), /^200/);
 

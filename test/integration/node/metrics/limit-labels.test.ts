@@ -29,3 +29,21 @@ t.test('--metrics-limit-labels name shows all names', async (t) => {
   const all = ['acme/', 'shop/', 'annie'];
   t.strictSame(await namesShown(t, { ...LIMITS, limitLabels: 'name' }), [all, all]);
 });
+
+t.test('a hidden name keeps its label when another limit is deleted', async (t) => {
+  const { client, gateways } = await startStage(t);
+  for (const [at, name] of ['a', 'b'].entries()) {
+    await client.setQuota(name, { hardKeys: 71 + at });
+    await client.setRateLimit({ user: name }, { watchesMax: 1 });
+  }
+  const before = await client.quotas();
+  const root = (await enableAuth(t, client.endpoints)) as typeof client;
+  const { ids = [] } = await root.quotas();
+  t.equal(new Set([...ids, ...before.ids!]).size, 8, 'ids differ, and depend on the secret');
+  await root.deleteQuota('a');
+  await root.deleteRateLimit({ user: 'a' });
+  const text = await (await fetch(`http://${gateways[0]}/metrics`)).text();
+  t.match(text, `kvorum_quota_hard_limit{prefix="${ids[1]}",resource="keys"} 72`);
+  t.match(text, `kvorum_rate_limit_watches{scope="user",target="${ids[3]}"`);
+  t.notOk(text.includes(ids[0]!) || text.includes(ids[2]!));
+});

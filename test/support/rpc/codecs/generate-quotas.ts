@@ -56,7 +56,10 @@ export function drawQuotaListReply(random: Random): QuotaListReply {
     isCounting: drawFlag(random),
     exceededCount: drawCounter(random),
   }));
-  return { ...drawHeader(random), quotas, rateLimits: drawMany(random, drawLimit) };
+  const rateLimits = drawMany(random, drawLimit);
+  const ids = [...quotas, ...rateLimits].map((_, at) => at.toString(16).padStart(12, 'a'));
+  const hasIds = ids.length > 0 && drawFlag(random);
+  return { ...drawHeader(random), quotas, rateLimits, ...(hasIds && { ids }) };
 }
 
 export function drawUsage(random: Random): UsageRequest {

@@ -1,0 +1,24 @@
+/**
+ * Identifies a quota or a rate limit without naming it, for the metrics, which need no login.
+ *
+ * An id is the same on all members, whatever other limits come and go. It is a hash with a key, so
+ * a reader cannot confirm a guessed name. The key is the cluster's secret. Until authentication is
+ * first enabled there is none, and every client may list the names, so the cluster's id stands in.
+ */
+
+import { createHash } from 'node:crypto';
+import type { Auth, RateLimit } from '../../../include/kvstore.ts';
+
+/** Hexadecimal digits of an id. With fewer, two of a cluster's limits could share one. */
+const ID_DIGITS = 12;
+
+/** Returns the id of the quota on a prefix, or of a rate limit. */
+export function limitIdOf(
+  auth: Pick<Auth, 'secret'>,
+  clusterId: bigint,
+  scope: RateLimit['scope'] | 'quota',
+  target: Buffer,
+): string {
+  const hash = createHash('sha256').update(auth.secret() ?? String(clusterId));
+  return hash.update(scope).update(target).digest('hex').slice(0, ID_DIGITS);
+}
