@@ -7,7 +7,7 @@ import { openInvocation } from '../line/context.ts';
 import { byteSizeFlag, countFlag } from '../line/flag-values.ts';
 import { withInterruptCleanup } from '../line/interrupts.ts';
 import { ProgressLine } from '../terminal/progress-line.ts';
-import { LIST_FLAGS, listLimits } from './limit-lists.ts';
+import { LIST_FLAGS, listLimits, warnOfDroppedLevels } from './limit-lists.ts';
 
 const setCommand = defineCommand({
   summary: 'create the quota of a prefix, or replace all its levels',
@@ -51,6 +51,7 @@ const setCommand = defineCommand({
     const { keys: hardKeys = 0, bytes: hardBytes = 0, softKeys = 0, softBytes = 0 } = argv;
     const levels = { hardKeys, hardBytes, softKeys, softBytes, isLogOnly: argv.logOnly ?? false };
     const { client, printer } = await openInvocation(context, argv, 'limitChanged');
+    const before = (await client.quotas()).quotas.find((each) => each.prefix.equals(prefix));
     const line = new ProgressLine(context.terminal);
     await withInterruptCleanup(context, async (signal) => {
       const setting = client.setQuota(prefix, levels, {
@@ -58,6 +59,13 @@ const setCommand = defineCommand({
         onProgress: ({ usedKeys }) => line.isTty && line.show(`counting keys: ${usedKeys}`),
       });
       printer.limitChanged(await setting.finally(() => line.clear()), 'Quota set', { prefix });
+    });
+    warnOfDroppedLevels(context.terminal, argv, {
+      keys: before?.hardKeys,
+      bytes: before?.hardBytes,
+      'soft-keys': before?.softKeys,
+      'soft-bytes': before?.softBytes,
+      'log-only': before?.isLogOnly,
     });
   },
 });

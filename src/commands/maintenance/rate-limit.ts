@@ -9,7 +9,7 @@ import { rejectArguments } from '../line/errors.ts';
 import { byteSizeFlag, countFlag } from '../line/flag-values.ts';
 import { checkText } from '../line/process-input.ts';
 import { warnOfUnknownUser } from '../line/unknown-names.ts';
-import { LIST_FLAGS, listLimits } from './limit-lists.ts';
+import { LIST_FLAGS, listLimits, warnOfDroppedLevels } from './limit-lists.ts';
 
 const USAGE = ['[flags] user <name>', '[flags] prefix <prefix>'];
 
@@ -45,6 +45,10 @@ const setCommand = defineCommand({
   run: async (argv, context) => {
     const target = readTarget(argv);
     const { client, printer } = await openInvocation(context, argv, 'limitChanged');
+    const [scope, name] = 'user' in target ? ['user', target.user] : ['prefix', target.prefix];
+    const before = (await client.quotas()).rateLimits.find(
+      (each) => each.scope === scope && each.target.equals(Buffer.from(name)),
+    );
     const reply = await client.setRateLimit(target, {
       requestsPerSecond: argv.requests ?? 0,
       bytesPerSecond: argv.bytes ?? 0,
@@ -52,6 +56,12 @@ const setCommand = defineCommand({
       isLogOnly: argv.logOnly ?? false,
     });
     printer.limitChanged(reply, 'Rate limit set', target);
+    warnOfDroppedLevels(context.terminal, argv, {
+      requests: before?.requestsPerSecond,
+      bytes: before?.bytesPerSecond,
+      watches: before?.watchesMax,
+      'log-only': before?.isLogOnly,
+    });
     if ('user' in target) await warnOfUnknownUser(context.terminal, client, target.user);
   },
 });

@@ -79,6 +79,20 @@ t.test('--ids prints the ids of quotas and of rate limits', async (t) => {
   await client.deleteRateLimit({ user: 'x' });
 });
 
+t.test('set names the levels that it drops, unless a flag clears them', async (t) => {
+  await client.setRateLimit({ user: 'd/' }, { bytesPerSecond: 7 });
+  for (const [line, dropped] of [
+    ['quota set d/ --keys 9 --soft-keys 8 --bytes 2kB --soft-bytes 1kB --log-only', undefined],
+    ['quota set d/ --keys 10 --soft-keys 0', '--bytes 2000 --soft-bytes 1000 --log-only'],
+    ['quota set d/ --bytes 1kB', '--keys 10'],
+    ['rate-limit set prefix d/ --requests 5 --watches 6', undefined],
+    ['rate-limit set prefix d/ --bytes 1MB', '--requests 5 --watches 6'],
+  ] as const) {
+    const { exitCode, err } = await run(line);
+    t.strictSame([exitCode, /dropped (.*);/.exec(err)?.[1]], [0, dropped], line);
+  }
+});
+
 t.test('invalid arguments are rejected with a message', async (t) => {
   for (const [line, message] of Object.entries({
     'quota set a': 'needs a hard or soft level',
