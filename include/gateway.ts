@@ -101,8 +101,11 @@ export const LIVE_TIMEOUT_MS = 2_000;
 /** Milliseconds that the gateway waits for its node's metrics. Scrapes time out after 10 s. */
 export const METRICS_TIMEOUT_MS = 5_000;
 
-/** Default maximum of client connections to the gateway; further ones are closed immediately. */
-export const GATEWAY_CONNECTIONS_MAX = 10_000;
+/**
+ * Default maximum of client connections to the gateway; further ones are closed immediately. It
+ * fits 200 Kubernetes API servers with about 50 each, while a quarter of them are being replaced.
+ */
+export const GATEWAY_CONNECTIONS_MAX = 14_000;
 
 /** Default maximum of gateway connections from one address; further ones are closed. */
 export const GATEWAY_CONNECTIONS_PER_ADDRESS_MAX = 5_000;

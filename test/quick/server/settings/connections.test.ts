@@ -5,7 +5,12 @@ import {
   GATEWAY_CONNECTIONS_MAX,
   GATEWAY_CONNECTIONS_PER_ADDRESS_MAX,
 } from '../../../../include/gateway.ts';
-import { CONNECTIONS_MAX, CONNECTIONS_PER_ADDRESS_MAX } from '../../../../include/rpc.ts';
+import {
+  CONNECTIONS_MAX,
+  CONNECTIONS_PER_ADDRESS_MAX,
+  CONNECTIONS_RESERVED,
+  DESCRIPTORS_RESERVED,
+} from '../../../../include/rpc.ts';
 import { tuningOf } from '../../../support/server/given-settings.ts';
 
 type Given = Readonly<Record<string, string>>;
@@ -20,6 +25,12 @@ t.test('unset connection limits have their defaults', async (t) => {
     { inAll: CONNECTIONS_MAX, perAddress: CONNECTIONS_PER_ADDRESS_MAX },
     { inAll: GATEWAY_CONNECTIONS_MAX, perAddress: GATEWAY_CONNECTIONS_PER_ADDRESS_MAX },
   ]);
+});
+
+t.test('the defaults fit 200 API servers, and the open files of the service unit', async (t) => {
+  const [native, clientPort] = read({});
+  t.ok(clientPort.inAll >= 200 * 50 * 1.25);
+  t.ok(native.inAll + clientPort.inAll + CONNECTIONS_RESERVED + DESCRIPTORS_RESERVED <= 65_536);
 });
 
 t.test('a flag overrides its variable, and each port has its own limits', async (t) => {
@@ -57,9 +68,9 @@ const refused: readonly (readonly [why: string, argv: Given, text: string])[] = 
   ],
   [
     'a per-address limit above the default total',
-    { 'client-port-connections-per-address-max': '10001' },
-    '--client-port-connections-per-address-max 10001 is above --client-port-connections-max ' +
-      '10000: give at most that',
+    { 'client-port-connections-per-address-max': '14001' },
+    '--client-port-connections-per-address-max 14001 is above --client-port-connections-max ' +
+      '14000: give at most that',
   ],
 ];
 for (const [why, argv, text] of refused) {
