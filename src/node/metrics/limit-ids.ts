@@ -20,5 +20,5 @@ export function limitIdOf(
   target: Buffer,
 ): string {
   const hash = createHash('sha256').update(auth.secret() ?? String(clusterId));
-  return hash.update(scope).update(target).digest('hex').slice(0, ID_DIGITS);
+  return hash.update(scope).update(target).digest().toString('hex').slice(0, ID_DIGITS);
 }

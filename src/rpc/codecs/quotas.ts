@@ -59,11 +59,9 @@ const QUOTA_USAGE = f.record({
 
 const IDS = f.list(
   'ids',
-  f.text(
-    'id',
-    'The label of a quota, or after those of a rate limit, in metrics that hide its name',
-  ),
-  'Absent if 0, and for a client of version 14.',
+  f.text('id', 'The id in metrics of each quota, and then of each rate limit'),
+  'Absent without limits, and for a client of version 14',
+  (count) => count === 0 && 'an empty list of ids must be absent',
 );
 
 const TRAILING_IDS: f.Field<Pick<QuotaReport, 'ids'>> = {
@@ -72,10 +70,7 @@ const TRAILING_IDS: f.Field<Pick<QuotaReport, 'ids'>> = {
   put: (writer, { ids = [] }) => {
     if (ids.length > 0) IDS.put(writer, ids);
   },
-  read: (body) => {
-    const ids = body.leftBytes > 0 ? IDS.read(body) : [];
-    return ids.length > 0 ? { ids } : {};
-  },
+  read: (body) => (body.leftBytes > 0 ? { ids: IDS.read(body) } : {}),
 };
 
 export const QUOTA_LIST_REPLY = f.join(
