@@ -26,7 +26,7 @@ const READ_KEYS_MAX = 16;
 export type PlannedWrite = { readonly key: Buffer; readonly value: Buffer | undefined };
 
 /**
- * Checks the end state of the writes, unless the user may not list the quotas.
+ * Checks the end state of the writes against the quotas that the user may see.
  *
  * @param writes read only if there is a quota
  * @throws KvorumError QuotaExceeded
