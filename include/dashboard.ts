@@ -22,8 +22,8 @@ export type ClusterView = {
   /** One per zone whose loss would lose the quorum. Omitted if no member has a placement. */
   readonly zoneWarnings?: readonly string[];
   /** Omitted if no reachable member has a backup target. */
-  readonly backup?: BackupView;
-  /** The arguments with which a new member backs up as this node does. Omitted like `backup`. */
+  readonly backup?: BackupState;
+  /** The arguments with which a new member backs up as this node does. Only for the root role. */
   readonly backupFlags?: readonly string[];
 };
 
@@ -46,6 +46,9 @@ export type BackupView = {
   /** The last error, if backups have not recovered from it. Empty while they work. */
   readonly error: string;
 };
+
+/** A BackupView in the web UI. Only the root role gets the target and the texts of the errors. */
+export type BackupState = Omit<BackupView, 'target'> & { readonly target?: string };
 
 /** The state of one member. */
 export type MemberView = {

@@ -1,13 +1,13 @@
 /** Shows the state of continuous backup, and the last snapshot that a client downloaded. */
 
-import type { BackupView, MemberLog } from '../../include/dashboard.ts';
+import type { BackupState, MemberLog } from '../../include/dashboard.ts';
 import { showAge, showNumber } from './format.ts';
 import { escapeHidden, showName } from './key-text.ts';
 import { nodeName } from './member-names.ts';
 import { lastBackup } from './timeline.ts';
 
 type BackupStatusProps = {
-  readonly backup: BackupView | undefined;
+  readonly backup: BackupState | undefined;
   /** Undefined if the user may not read the members' logs. */
   readonly logs: readonly MemberLog[] | undefined;
   /** True if the state may no longer hold. Its ages would mislead. */
@@ -37,7 +37,7 @@ export function BackupStatus({ backup, logs, isStale }: BackupStatusProps) {
   );
 }
 
-function summarize(backup: BackupView | undefined): readonly [level: string, text: string] {
+function summarize(backup: BackupState | undefined): readonly [level: string, text: string] {
   if (backup === undefined) return ['quiet', 'Continuous backup is not configured.'];
   if (backup.error !== '') return ['bad', `Backups are failing: ${escapeHidden(backup.error)}`];
   if (backup.revision === undefined) return ['warning', 'The first backup is in progress.'];
@@ -48,7 +48,7 @@ function summarize(backup: BackupView | undefined): readonly [level: string, tex
 }
 
 function factsOf(
-  backup: BackupView | undefined,
+  backup: BackupState | undefined,
   logs: readonly MemberLog[] | undefined,
 ): readonly (readonly [name: string, value: string])[] {
   const ago = (seconds: number): string => showAge(0, seconds * 1_000);

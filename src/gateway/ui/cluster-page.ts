@@ -10,7 +10,8 @@ import { GrpcCode, LIVE_TIMEOUT_MS } from '../../../include/gateway.ts';
 import { ALARM_KIND_NAMES } from '../../../include/kvstore.ts';
 import { ACTIVITY_METRICS } from '../../../include/metrics.ts';
 import type { MemberRecord } from '../../../include/node.ts';
-import { FrameType } from '../../../include/rpc.ts';
+import { ErrorCode, FrameType } from '../../../include/rpc.ts';
+import { ignoreCode } from '../../base/errors.ts';
 import { backupViewOf } from '../../client/operations/backup-view.ts';
 import { ClusterMonitor, type MonitoredNode } from '../../client/operations/cluster-monitor.ts';
 import { type NodeSample, numberOf } from '../../client/operations/node-rates.ts';
@@ -21,11 +22,13 @@ import { fullPlacement, hasPlacement, voterRecords, zoneWarnings } from '../../m
 import { RpcError } from '../calls/call.ts';
 import { memberIdOf } from '../calls/member-id.ts';
 import type { NodeClient } from '../calls/node-client.ts';
+import type { Caller } from '../calls/principal.ts';
 import type { Exchange } from '../http/exchange.ts';
 import { KNOWN_MEMBERS, rosterOf } from '../v3/cluster.ts';
 import { ActivityHistory, HISTORY_SECONDS_MAX, type Readings } from './activity-history.ts';
 import type { MemberChannels } from './member-channels.ts';
 import { respondJson } from './respond-json.ts';
+import { hasRootDetails, restrictedView } from './restricted-view.ts';
 
 /** How long a poll's result is reused for other requests. */
 const FRESH_MS = 500;
@@ -64,7 +67,10 @@ export class ClusterPage {
 
   /** Responds with the cluster's current state. */
   handleStatus(exchange: Exchange): Promise<void> {
-    return this.#respond(exchange, () => this.#poll());
+    return this.#respond(exchange, async (caller) => {
+      const view = await this.#poll();
+      return hasRootDetails(view) && !(await this.#isRoot(caller)) ? restrictedView(view) : view;
+    });
   }
 
   /** Responds with the local node's activity over the last hour. */
@@ -103,11 +109,19 @@ export class ClusterPage {
   }
 
   /** Responds with the result of `find` if the caller may read the node's status. */
-  #respond(exchange: Exchange, find: () => Promise<object>): Promise<void> {
+  #respond(exchange: Exchange, find: (caller: Caller) => Promise<object>): Promise<void> {
     return respondJson(exchange, async (caller) => {
       await this.#node.requestLocal({ type: FrameType.Status }, REQUEST_TIMEOUT_MS, caller);
-      return find();
+      return find(caller);
     });
+  }
+
+  /** Tries a request that needs the root role, and is served in the same states as a status. */
+  async #isRoot(caller: Caller): Promise<boolean> {
+    const reply = await this.#node
+      .requestLocal({ type: FrameType.Activity }, REQUEST_TIMEOUT_MS, caller)
+      .catch(ignoreCode(ErrorCode.PermissionDenied));
+    return reply !== undefined;
   }
 
   /** Reads a member's log tail. Returns undefined if the request fails. */
