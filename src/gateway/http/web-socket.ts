@@ -33,6 +33,9 @@ const LINE_END: Buffer = Buffer.from('\n');
 /** The longest masked control frame (RFC 6455 section 5.5). */
 const CONTROL_FRAME_BYTES_MAX = 131;
 
+/** Idle time after which a WebSocket of the web UI is pinged. Proxies close idle connections. */
+const UI_PING_MS = 10_000;
+
 const SERVER_OPTIONS = {
   noServer: true,
   clientTracking: false,
@@ -132,6 +135,8 @@ export class WebSocketExchange implements Exchange {
     webSocket.on('pong', (payload) => this.#release(payload));
     // `ws` has already sent a close frame with the status for the protocol error.
     webSocket.on('error', () => this.#abort());
+    // A page cannot send a ping, and the timers of a hidden tab may run only once per minute.
+    if (path.startsWith('/ui/')) socket.setTimeout(UI_PING_MS).on('timeout', () => this.#ping());
   }
 
   get queuedBytes(): number {
@@ -185,6 +190,10 @@ export class WebSocketExchange implements Exchange {
     this.#hasEndedMessage = true;
     if (!this.#isClosing) this.listener?.onBody(message);
     if (!this.#isClosing) this.listener?.onBody(LINE_END);
+  }
+
+  #ping(): void {
+    if (!this.#isClosing && this.queuedBytes === 0) this.#webSocket.ping();
   }
 
   #onPing(payload: Buffer): void {
