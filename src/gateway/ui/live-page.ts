@@ -2,13 +2,19 @@
  * `GET /ui/live` streams the members' Raft activity, one RaftView per line, until the client
  * disconnects. Members are polled only while there are viewers, who share each poll.
  *
- * Each viewer's permission is rechecked periodically (observe-permission.ts). Until a member has
- * confirmed it, the viewer receives only views in which every member is unreachable.
+ * Each viewer's permission is rechecked periodically (observe-permission.ts), by the other members
+ * while the local node is down. Until a member has confirmed it, the viewer receives only views in
+ * which every member is unreachable.
  */
 
 import type { NodeId } from '../../../include/node.ts';
 import type { FaultsView } from '../../../include/raft-view.ts';
-import { FrameType, type ObserveReply, type StatusReply } from '../../../include/rpc.ts';
+import {
+  FrameType,
+  type KvorumError,
+  type ObserveReply,
+  type StatusReply,
+} from '../../../include/rpc.ts';
 import type { Timer } from '../../base/clock.ts';
 import { discoverNodes } from '../../client/operations/discovery.ts';
 import { type Endpoint, parseEndpoint } from '../../client/routing/endpoint.ts';
@@ -81,7 +87,7 @@ export class LivePage {
       this.#removeViewer(exchange);
     };
     exchange.listener = { ...IDLE_LISTENER, onClosed };
-    const rejection = await checkObservePermission(this.#node, caller);
+    const rejection = await this.#checkPermission(caller);
     if (isGone) return;
     if (rejection !== undefined && isDenial(rejection))
       return respondJsonError(exchange, rejection);
@@ -184,9 +190,26 @@ export class LivePage {
     }
   }
 
+  /** Like `checkObservePermission`, but tries each member until one has decided. */
+  async #checkPermission(caller: Caller): Promise<KvorumError | undefined> {
+    let rejection = await checkObservePermission(this.#node, caller);
+    for (const { id, endpoint, seen } of this.#members.values()) {
+      if (rejection === undefined || isDenial(rejection)) break;
+      // A member that has never served this gateway may deny the gateway, not the viewer.
+      if (id === this.#node.nodeId || seen === undefined) continue;
+      rejection = await this.#channels
+        .request(endpoint, { type: FrameType.Observe }, REQUEST_TIMEOUT_MS, caller)
+        .then(
+          () => undefined,
+          (error: KvorumError) => error,
+        );
+    }
+    return rejection;
+  }
+
   /** Ends the stream of a viewer whose permission is denied. Unavailability is not a denial. */
   async #check(exchange: Exchange, viewer: Viewer): Promise<void> {
-    const rejection = await checkObservePermission(this.#node, viewer.caller);
+    const rejection = await this.#checkPermission(viewer.caller);
     if (rejection === undefined) viewer.isAuthorized = true;
     else if (isDenial(rejection)) {
       exchange.end();

@@ -1,6 +1,6 @@
 /**
  * Checks permission to observe Raft activity. It reveals keys, so it requires root when
- * authentication is enabled. Only the local node does the check, which fails while it is down.
+ * authentication is enabled. The local node does the check, which fails while it is down.
  */
 
 import { ErrorCode, FrameType, type KvorumError } from '../../../include/rpc.ts';

@@ -25,6 +25,11 @@ const BEHIND_MS = 250;
 /** Delay before reconnecting to an unresponsive node. */
 const RECONNECT_MS = 1_000;
 
+/** The age at which a view is no longer current. Views normally arrive five times per second. */
+const OVERDUE_MS = 5_000;
+
+const WAITING = 'Waiting for the members to report their state.';
+
 /** Poll interval for the members' names, which the Raft views do not carry. */
 const NAMES_POLL_MS = 10_000;
 
@@ -37,12 +42,13 @@ const REDUCED_MOTION = matchMedia('(prefers-reduced-motion: reduce)');
 const history = new RaftHistory();
 
 export function LiveRaft() {
-  const errorMessage = useSignal('');
+  /** Why no views arrive; empty while they do. */
+  const trouble = useSignal(WAITING);
   const shown = useSignal<RaftView | undefined>(undefined);
-  const newest = useSignal<RaftView | undefined>(undefined);
+  const newestMs = useSignal(history.views.at(-1)?.atMs ?? 0);
   const playing: Playback = { atMs: useSignal(0), speed: useSignal<number | undefined>(undefined) };
   usePolled(NAMES_POLL_MS, readClusterView);
-  useEffect(() => listen(newest, errorMessage), []);
+  useEffect(() => listen(newestMs, trouble), []);
   useEffect(() => play(playing, shown), []);
   const chosen = useSignal<number | undefined>(undefined);
   const faultError = useSignal('');
@@ -54,25 +60,24 @@ export function LiveRaft() {
     });
   };
   const view = shown.value;
-  if (view === undefined) return <main>{<ErrorAlert text={errorMessage.value} />}</main>;
-  const isNow = playing.speed.value === undefined;
   const isReachable = unreachableSinceMs.value === undefined;
+  const alert = <ErrorAlert text={isReachable && trouble.value !== WAITING ? trouble.value : ''} />;
+  if (view === undefined) {
+    return <main>{trouble.value === WAITING ? <p class="quiet">{WAITING}</p> : alert}</main>;
+  }
+  const isNow = playing.speed.value === undefined;
+  // The animation lags, so it still draws an old view when the first one after a gap arrives.
+  const isCurrent = isReachable && trouble.value === '' && newestMs.value - view.atMs < OVERDUE_MS;
   const canInjectFaults = isNow && view.faults !== undefined;
   return (
     <main>
-      {(isReachable && errorMessage.value === '') || !isNow ? (
+      {isCurrent || !isNow ? (
         <h1 class={leaderOf(view) ? 'health well' : 'health bad'}>{headline(view)}</h1>
       ) : (
         <h1 class="health warning">The current leader is unknown.</h1>
       )}
-      <ErrorAlert
-        text={
-          errorMessage.value === '' || !isReachable
-            ? ''
-            : `${errorMessage.value} Showing the last known state.`
-        }
-      />
-      <div class="live">
+      {alert}
+      <div class={isCurrent || !isNow ? 'live' : 'live outdated'}>
         {canInjectFaults && view.members.length >= TOUR_MEMBERS_MIN && <Tour view={view} />}
         <div class="ringed">
           <MovingRing
@@ -90,7 +95,12 @@ export function LiveRaft() {
         </div>
         {canInjectFaults && <Faults view={view} chosen={chosen} onBreak={onBreak} />}
       </div>
-      <ReplayBar history={history} playing={playing} newestMs={newest.value?.atMs ?? 0} />
+      <ReplayBar
+        history={history}
+        playing={playing}
+        newestMs={newestMs.value}
+        isCurrent={isCurrent}
+      />
     </main>
   );
 }
@@ -152,13 +162,19 @@ function MovingRing({ playing, chosen, canInjectFaults, onBreak }: MovingRingPro
 }
 
 /** Streams views from the node while the page is visible. */
-function listen(newest: Signal<RaftView | undefined>, errorMessage: Signal<string>): () => void {
+function listen(newestMs: Signal<number>, trouble: Signal<string>): () => void {
   let reading = new AbortController();
   let timer: ReturnType<typeof setTimeout>;
+  let overdue: ReturnType<typeof setTimeout>;
+  const wait = (): void => {
+    trouble.value ||= WAITING;
+  };
   const onView = (view: RaftView): void => {
-    errorMessage.value = '';
+    trouble.value = '';
     history.add(view);
-    newest.value = view;
+    newestMs.value = view.atMs;
+    clearTimeout(overdue);
+    overdue = setTimeout(wait, OVERDUE_MS);
   };
   const read = async (): Promise<void> => {
     reading = new AbortController();
@@ -166,13 +182,15 @@ function listen(newest: Signal<RaftView | undefined>, errorMessage: Signal<strin
     try {
       await readStream('live', [], onView, signal);
     } catch (cause) {
-      if (!signal.aborted) errorMessage.value = (cause as Error).message;
+      if (!signal.aborted) trouble.value = (cause as Error).message;
     }
     if (!signal.aborted) timer = setTimeout(read, RECONNECT_MS);
   };
   const stop = (): void => {
     reading.abort();
     clearTimeout(timer);
+    clearTimeout(overdue);
+    wait();
   };
   const onVisibilityChange = (): void => {
     stop();

@@ -19,13 +19,16 @@ type ReplayBarProps = {
   readonly history: RaftHistory;
   readonly playing: Playback;
   readonly newestMs: number;
+  /** False if the newest view may no longer hold. */
+  readonly isCurrent: boolean;
 };
 
-export function ReplayBar({ history, playing, newestMs }: ReplayBarProps) {
+export function ReplayBar({ history, playing, newestMs, isCurrent }: ReplayBarProps) {
   const { atMs, speed } = playing;
   const firstMs = Math.max(history.views[0]?.atMs ?? newestMs, newestMs - HISTORY_MS);
   const lengthMs = Math.max(1, newestMs - firstMs);
   const isNow = speed.value === undefined;
+  const present = isCurrent ? 'Showing the live state.' : 'Showing the last known state.';
   const pull = (event: Event): void => {
     speed.value = 0;
     atMs.value = newestMs + Number((event.target as HTMLInputElement).value);
@@ -70,9 +73,7 @@ export function ReplayBar({ history, playing, newestMs }: ReplayBarProps) {
         {button('Pause', 0)}
         {button('Play', 1)}
         {button('Slow motion', 0.2)}
-        <span class="quiet">
-          {isNow ? 'Showing the live state.' : `${showAgo(newestMs - atMs.value)} ago`}
-        </span>
+        <span class="quiet">{isNow ? present : `${showAgo(newestMs - atMs.value)} ago`}</span>
       </div>
     </section>
   );
