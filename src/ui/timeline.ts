@@ -20,21 +20,21 @@ export type TimelineEvent = {
 /** Identical events within this interval are merged. */
 const SAME_MS = 5_000;
 
+/** The members at both ends of a broken link notice that within this interval. */
+const NOTICE_MS = 1_000;
+
 /** The fields of a log event. */
 type Fields = Readonly<Record<string, unknown>>;
 
 const nameOf = (id: unknown): string => nodeName(Number(id));
-
-const AWAY = ' went offline.';
-const BACK = ' is back online.';
 
 /** Formatters by log event name. */
 const FORMATTERS: Readonly<Record<string, (fields: Fields, nodeId: number) => string>> = {
   'leader elected': ({ leader, term }) => `${nameOf(leader)} was elected leader in term ${term}.`,
   'node started': (_, nodeId) => `${nodeName(nodeId)} started.`,
   'node stopping': (_, nodeId) => `${nodeName(nodeId)} is stopping.`,
-  'peer offline': ({ peer }) => `${nameOf(peer)}${AWAY}`,
-  'peer online': ({ peer }) => `${nameOf(peer)}${BACK}`,
+  'peer offline': ({ peer }) => `${nameOf(peer)} went offline.`,
+  'peer online': ({ peer }) => `${nameOf(peer)} is back online.`,
   configuration: formatMembers,
   'alarm raised': ({ member, alarm }) => `${alarm} alarm raised on ${nameOf(member)}.`,
   'alarm disarmed': ({ member, alarm }) => `${alarm} alarm disarmed on ${nameOf(member)}.`,
@@ -72,33 +72,52 @@ type Absence = {
   readonly events: LoggedEvent[];
 };
 
-function absencesIn({ nodeId, aheadMs, events }: MemberLog): readonly Absence[] {
+/** Returns a member's absences. A peer that comes online when the member starts ends none. */
+function absencesIn({ nodeId: witness, aheadMs, events }: MemberLog): readonly Absence[] {
   const absences: Absence[] = [];
+  const open = new Map<number, Absence>();
+  const end = (peer: number, atMs: number): Absence | undefined => {
+    const absence = open.get(peer);
+    open.delete(peer);
+    if (absence !== undefined) absence.toMs = atMs;
+    return absence;
+  };
   for (const logged of events) {
-    if (logged.event !== 'peer offline' && logged.event !== 'peer online') continue;
-    const [{ peer }, atMs] = [JSON.parse(logged.fields), logged.atMs - aheadMs];
-    const open = absences.find((each) => each.peer === peer && each.toMs > atMs);
-    open?.events.push(logged);
-    if (open !== undefined && logged.event === 'peer online') open.toMs = atMs;
-    if (open === undefined && logged.event === 'peer offline') {
-      absences.push({
-        peer,
-        witness: nodeId,
-        fromMs: atMs,
-        toMs: Number.POSITIVE_INFINITY,
-        events: [logged],
-      });
+    const atMs = logged.atMs - aheadMs;
+    if (logged.event === 'node started') for (const peer of open.keys()) end(peer, atMs);
+    if (!isAboutPeer(logged)) continue;
+    const { peer } = JSON.parse(logged.fields);
+    const ended = end(peer, atMs);
+    if (logged.event === 'peer online') ended?.events.push(logged);
+    else {
+      const toMs = Number.POSITIVE_INFINITY;
+      const absence = { peer, witness, fromMs: atMs, toMs, events: [logged] };
+      absences.push(absence);
+      open.set(peer, absence);
     }
   }
   return absences;
 }
 
+function isAboutPeer({ event }: LoggedEvent): boolean {
+  return event === 'peer offline' || event === 'peer online';
+}
+
 /**
- * Returns the reports about peers whose cause is the reporting member itself. A member that was
- * paused or isolated logs that all others went offline, while more members have missed it.
+ * Returns the reports about peers that describe an outage of that peer. Others have their cause in
+ * the reporting member. One that was paused logs at its return that all others went offline. One
+ * that is isolated logs it at once, but more members have missed it than any of the others.
  */
-function findMisleading(logs: readonly MemberLog[]): ReadonlySet<LoggedEvent> {
-  const absences = logs.flatMap(absencesIn);
+function findOutages(logs: readonly MemberLog[]): ReadonlySet<LoggedEvent> {
+  const all = logs.flatMap(absencesIn);
+  const isReturning = (id: number, atMs: number): boolean =>
+    all.some(
+      ({ peer, fromMs, toMs }) =>
+        peer === id &&
+        Math.max(fromMs + NOTICE_MS, toMs - SAME_MS) < atMs &&
+        atMs < toMs + NOTICE_MS,
+    );
+  const absences = all.filter(({ witness, fromMs }) => !isReturning(witness, fromMs));
   const countWitnesses = (id: number, atMs: number): number => {
     const near = absences.filter(
       ({ peer, fromMs, toMs }) => peer === id && fromMs - SAME_MS < atMs && atMs < toMs + SAME_MS,
@@ -107,19 +126,19 @@ function findMisleading(logs: readonly MemberLog[]): ReadonlySet<LoggedEvent> {
   };
   return new Set(
     absences.flatMap(({ peer, witness, fromMs, events }) =>
-      countWitnesses(witness, fromMs) > countWitnesses(peer, fromMs) ? events : [],
+      countWitnesses(witness, fromMs) > countWitnesses(peer, fromMs) ? [] : events,
     ),
   );
 }
 
 /** Returns the timeline's events, newest first. */
 export function buildTimeline(logs: readonly MemberLog[]): readonly TimelineEvent[] {
-  const misleading = findMisleading(logs);
+  const outages = findOutages(logs);
   const entries = logs.flatMap(({ nodeId, aheadMs, events }) =>
     events.flatMap((logged) => {
       const { atMs, event, level, fields } = logged;
       const text = formatEvent(logged, nodeId);
-      if (text === undefined || misleading.has(logged)) return [];
+      if (text === undefined || (isAboutPeer(logged) && !outages.has(logged))) return [];
       const { index } = JSON.parse(fields) as { readonly index?: number };
       return [{ event, index, what: { atMs: atMs - aheadMs, level: LEVELS[level], text } }];
     }),
@@ -128,8 +147,6 @@ export function buildTimeline(logs: readonly MemberLog[]): readonly TimelineEven
   const lastMs = new Map<string, number>();
   const members = { index: 0, text: '' };
   const once = entries.filter(({ event, index = 0, what: { atMs, text } }) => {
-    // All peers come online at startup, so list only those that were offline before.
-    if (text.endsWith(BACK) && !lastMs.has(text.replace(BACK, AWAY))) return false;
     // A member that starts later logs events that the others logged long before.
     if (event === 'leader elected' && lastMs.has(text)) return false;
     if (event === 'configuration') {
@@ -153,9 +170,16 @@ function formatEvent({ event, level, fields }: LoggedEvent, nodeId: number): str
   const known: Fields = JSON.parse(fields);
   if (formatter !== undefined) return formatter(known, nodeId);
   const { reason, remedy } = known;
-  return [`${nodeName(nodeId)}: ${event}`, reason, remedy]
+  return [`${nodeName(nodeId)}: ${event}${describeSubject(known)}`, reason, remedy]
     .filter((part) => part !== undefined)
     .join('; ');
+}
+
+/** Names the prefix of a quota, or the prefix or user of a rate limit. Empty for other events. */
+function describeSubject({ prefix, scope, target }: Fields): string {
+  const name = scope === undefined ? prefix : target;
+  if (typeof name !== 'string') return '';
+  return name === '' ? ' for all keys' : ` for the ${scope ?? 'prefix'} “${name}”`;
 }
 
 /** Returns the time and member of the last successful backup, or undefined if there is none. */

@@ -50,6 +50,33 @@ t.test('a member that joins later adds no duplicates of earlier events', async (
   );
 });
 
+const away = (peer: number, fromMs: number, toMs: number): Logged[] => [
+  [fromMs, 'peer offline', { peer }, 'warn'],
+  [toMs, 'peer online', { peer }],
+];
+
+t.test('members that were paused together do not blame the one that ran', async (t) => {
+  const logs = [
+    log(0, 0, ...away(1, 2_000, 12_050), ...away(2, 2_100, 12_060)),
+    log(1, 0, ...away(0, 12_000, 12_100), ...away(2, 12_000, 12_100)),
+    log(2, 0, ...away(0, 12_070, 12_100), ...away(1, 12_070, 12_100)),
+  ];
+  t.strictSame(
+    buildTimeline(logs).map(({ text }) => text),
+    ['2 is back online', '1 is back online', '2 went offline', '1 went offline'].map(
+      (text) => `node-${text}.`,
+    ),
+  );
+});
+
+t.test('a peer that comes online at a start ends no outage', async (t) => {
+  const [offline, online] = away(1, 1_000, 60_000);
+  t.strictSame(
+    buildTimeline([log(0, 0, offline, [59_000, 'node started'], online)]).map(({ text }) => text),
+    ['node-0 started.', 'node-1 went offline.'],
+  );
+});
+
 const cases: readonly (readonly [string, LogFields, LogLevel, string | undefined])[] = [
   [
     'configuration',
@@ -68,6 +95,13 @@ const cases: readonly (readonly [string, LogFields, LogLevel, string | undefined
     { reason: 'no room', remedy: 'free some space' },
     'warn',
     'node-0: disk full; no room; free some space',
+  ],
+  ['quota is full', { prefix: '' }, 'warn', 'node-0: quota is full for all keys'],
+  [
+    'rate limit exceeded',
+    { scope: 'user', target: 'ann' },
+    'warn',
+    'node-0: rate limit exceeded for the user “ann”',
   ],
   ['credentials read again', {}, 'info', undefined],
   ['constructor', {}, 'info', undefined],
