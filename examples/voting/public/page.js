@@ -20,6 +20,9 @@ let visit = new AbortController();
 /** The ID of the poll in the form. A retry sends it again, so that it creates no second poll. */
 let draftId = randomId();
 
+/** The number of requests in flight. */
+let pendingCount = 0;
+
 addEventListener('hashchange', show);
 find('more').addEventListener('click', () => addAnswer().focus());
 find('create').addEventListener('submit', create);
@@ -179,7 +182,9 @@ function post(path, body) {
 }
 
 async function request(path, options) {
+  countPending(1);
   const response = await fetch(path, options).catch(() => undefined);
+  countPending(-1);
   if (response === undefined || response.status >= 500) {
     const error = new Error('The service is unavailable. Try again in a moment.');
     throw Object.assign(error, { isUnavailable: true });
@@ -188,6 +193,11 @@ async function request(path, options) {
   const json = await response.json();
   if (!response.ok) throw Object.assign(new Error(json.error), { option: json.option });
   return json;
+}
+
+function countPending(change) {
+  pendingCount += change;
+  find('waiting').hidden = pendingCount === 0;
 }
 
 function make(tag, properties = {}) {

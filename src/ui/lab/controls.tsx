@@ -14,6 +14,22 @@ type ControlsProps = {
   readonly children: ComponentChildren;
 };
 
+/** Says how far the simulator has come on its way to the moment that is being opened. */
+export function Progress({ player: { replayedStep, position } }: { player: Player }) {
+  const [done, all] = [replayedStep.value, position.value?.step ?? 0];
+  const share = done > 0 && done < all ? ` ${Math.floor((100 * done) / all)} %` : '';
+  return <span role="status">Simulating…{share}</span>;
+}
+
+function Moment({ player, moment }: Omit<ControlsProps, 'children'>) {
+  return (
+    <>
+      {!player.isScene && `${(moment.atMs / 1_000).toFixed(3)} s, `}step {moment.step}, run{' '}
+      <code>{moment.hash}</code>
+    </>
+  );
+}
+
 export function Controls({ player, moment, children }: ControlsProps) {
   const { recording, isPlaying, isBusy, isAtEnd, speed } = player;
   const lastMs = recording.last?.atMs ?? 0;
@@ -50,8 +66,7 @@ export function Controls({ player, moment, children }: ControlsProps) {
           </select>
         </label>
         <span class="moment">
-          {!player.isScene && `${(moment.atMs / 1_000).toFixed(3)} s, `}step {moment.step}, run{' '}
-          <code>{moment.hash}</code>
+          {isBusy.value ? <Progress player={player} /> : <Moment player={player} moment={moment} />}
         </span>
       </div>
       <input

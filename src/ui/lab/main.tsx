@@ -10,7 +10,7 @@ import { type Flight, Legend, Ring } from '../cluster-drawing.tsx';
 import { ErrorAlert } from '../error-alert.tsx';
 import { columnsOf, Logs } from '../log-drawing.tsx';
 import { nodeName } from '../member-names.ts';
-import { Controls } from './controls.tsx';
+import { Controls, Progress } from './controls.tsx';
 import { ExperimentForm } from './experiment-form.tsx';
 import { FaultControls, Messages } from './fault-controls.tsx';
 import { Caption, Lessons } from './lessons.tsx';
@@ -113,7 +113,9 @@ function Laboratory() {
         {!player.isScene && <ExperimentForm player={player} />}
         <ErrorAlert text={player.errorMessage.value} />
         {moment === undefined ? (
-          <p>Starting the simulator…</p>
+          <p>
+            <Progress player={player} />
+          </p>
         ) : (
           <>
             <Headline moment={moment} />

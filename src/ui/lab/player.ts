@@ -37,6 +37,8 @@ export class Player {
   readonly speed = signal(0.25);
   /** True while the simulator replays up to a moment. */
   readonly isBusy = signal(false);
+  /** The step that the replay has reached. */
+  readonly replayedStep = signal(0);
   readonly errorMessage = signal('');
   /** The member selected for fault injection. */
   readonly chosen = signal<number | undefined>(undefined);
@@ -74,6 +76,7 @@ export class Player {
     const { experiment, interventions, step } = position;
     this.isPlaying.value = false;
     this.isBusy.value = true;
+    this.replayedStep.value = 0;
     const recording = new Recording();
     this.position.value = position;
     await this.#send({ kind: 'open', experiment, interventions, step }, recording);
@@ -167,6 +170,7 @@ export class Player {
     const [first] = this.#pending;
     this.errorMessage.value = errorMessage;
     first?.recording.add(moments);
+    if (this.isBusy.value) this.replayedStep.value = first?.recording.last?.step ?? 0;
     if (!isDone) return;
     this.#pending.shift();
     first?.resolve();
