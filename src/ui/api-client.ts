@@ -26,6 +26,8 @@ const NOT_OPENED =
   'cannot open a WebSocket to the node. It is down, or a proxy does not forward WebSockets or ' +
   'rewrites the Host header';
 
+const UNREACHABLE = 'cannot reach the node';
+
 /** The owner of a read that is part of a change, and so continues on other pages. */
 export const UNTIL_DONE: AbortSignal = new AbortController().signal;
 
@@ -43,10 +45,11 @@ export class ApiError extends Error {
   }
 }
 
-/** Returns true for an error that ends with an outage or with the next login. */
+/** Returns true for an error that ends with an outage or the next login, or was caused by one. */
 export function isTransient(cause: unknown): boolean {
   const codes = [DEADLINE_EXCEEDED, UNAVAILABLE, UNAUTHENTICATED];
-  return cause instanceof ApiError && codes.includes(cause.code);
+  if (cause instanceof ApiError) return codes.includes(cause.code);
+  return cause instanceof Error && isTransient(cause.cause);
 }
 
 /** A key-value pair in etcd's JSON. */
@@ -105,13 +108,21 @@ export function sendDelete(path: string): Promise<unknown> {
 /** Sends a request, and returns its JSON if it has any. @throws ApiError */
 export async function sendRequest<Result>(path: string, request: RequestInit): Promise<Result> {
   const login = currentLogin();
-  const response = await fetch(path, request).catch(rethrowAsUnreachable);
-  const text = await response.text().catch(rethrowAsUnreachable);
+  const isChange = request.signal === undefined;
+  const rethrow = (cause: Error): never => {
+    throw cause.name === 'AbortError' ? cause : new ApiError(UNAVAILABLE, UNREACHABLE, isChange);
+  };
+  const response = await fetch(path, request).catch(rethrow);
+  const text = await response.text().catch(rethrow);
   if (response.ok) return text === '' ? (undefined as Result) : JSON.parse(text);
-  const { code = response.status > 501 ? UNAVAILABLE : UNKNOWN, message = text } = statusIn(
-    parse(text),
-  );
-  throw errorOf(code, message, login, request.signal === undefined);
+  const isOutage = response.status > 501;
+  // The node sends no error as HTML.
+  if (response.headers.get('content-type')?.startsWith('text/html')) {
+    if (isOutage) throw new ApiError(UNAVAILABLE, UNREACHABLE, isChange);
+    throw new ApiError(UNKNOWN, `a proxy rejected the request with HTTP status ${response.status}`);
+  }
+  const { code = isOutage ? UNAVAILABLE : UNKNOWN, message = text } = statusIn(parse(text));
+  throw errorOf(code, message, login, isChange);
 }
 
 /**
@@ -189,10 +200,6 @@ export function errorOf(code: number, reason: string, login: string, isChange = 
   if (!LOGIN_REQUIRED.test(reason)) return new ApiError(code, reason, isChange);
   if (login === readLogin()) isLoginRequired.value = true;
   return new ApiError(UNAUTHENTICATED, 'you are not logged in');
-}
-
-function rethrowAsUnreachable(cause: Error): never {
-  throw cause.name === 'AbortError' ? cause : new ApiError(UNAVAILABLE, 'cannot reach the node');
 }
 
 /** A response as far as it reports an error. A stream of the JSON gateway nests it in `error`. */

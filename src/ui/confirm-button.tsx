@@ -12,6 +12,10 @@ type ConfirmButtonProps = {
   readonly effect: string;
   /** True if the action deletes data or removes a safeguard. */
   readonly isDestructive?: boolean;
+  /** Identifies the state that the user confirms. If it changes, the confirmation closes. */
+  readonly subject?: string;
+  /** Reports success, for an action whose effect is not in view. */
+  readonly result?: string;
   /** Called when the user is asked to confirm. */
   readonly onAsk?: () => void;
   readonly onConfirm: () => Promise<unknown>;
@@ -21,18 +25,21 @@ export function ConfirmButton({
   label,
   effect,
   isDestructive,
+  subject = '',
+  result,
   onAsk,
   onConfirm,
 }: ConfirmButtonProps) {
-  const isConfirming = useSignal(false);
-  const action = useAction();
+  const asked = useSignal<string | undefined>(undefined);
+  const isConfirming = asked.value === subject;
+  const action = useAction(result);
   const toggle = (event: MouseEvent): boolean => {
     if (isRepeated(event) || action.isRunning.value) return false;
-    isConfirming.value = !isConfirming.value;
+    asked.value = isConfirming ? undefined : subject;
     return true;
   };
-  const focused = useFocus(isConfirming.value);
-  if (!isConfirming.value) {
+  const focused = useFocus(isConfirming);
+  if (!isConfirming) {
     return (
       <>
         <button

@@ -3,8 +3,7 @@
 import { useLayoutEffect, useRef } from 'preact/hooks';
 
 /**
- * Moves the focus to the current element whenever `isOpen` changes, because the pressed button has
- * been removed by then.
+ * Focuses the current element when `isOpen` changes, if that has removed the focused one.
  *
  * @returns the `ref` for the element to focus in either state
  */
@@ -12,7 +11,8 @@ export function useFocus(isOpen: boolean): (element: HTMLElement | null) => void
   const place = useRef<HTMLElement | null>(null);
   const before = useRef(isOpen);
   useLayoutEffect(() => {
-    if (before.current !== isOpen) place.current?.focus();
+    const isLost = document.activeElement === document.body;
+    if (before.current !== isOpen && isLost) place.current?.focus();
     before.current = isOpen;
   }, [isOpen]);
   return (element) => {

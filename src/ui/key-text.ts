@@ -6,15 +6,20 @@
 /** `ignoreBOM` keeps a leading byte order mark, so that saving the text keeps it too. */
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
-/** Decodes bytes as text. Returns undefined for binary data. */
-export function textOf(bytes: Uint8Array): string | undefined {
+/** Decodes UTF-8. Returns undefined if the bytes are invalid. */
+export function decodeText(bytes: Uint8Array): string | undefined {
   try {
-    const text = decoder.decode(bytes);
-    // biome-ignore lint/suspicious/noControlCharactersInRegex: text has none of these
-    return /[\0-\x08\x0e-\x1f\x7f]/.test(text) ? undefined : text;
+    return decoder.decode(bytes);
   } catch {
     return undefined;
   }
+}
+
+/** Decodes bytes as text. Returns undefined for binary data. */
+export function textOf(bytes: Uint8Array): string | undefined {
+  const text = decodeText(bytes);
+  // biome-ignore lint/suspicious/noControlCharactersInRegex: text has none of these
+  return /[\0-\x08\x0e-\x1f\x7f]/.test(text ?? '') ? undefined : text;
 }
 
 /** Control, bidirectional and zero-width characters, except for tab and line feed. */

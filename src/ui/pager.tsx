@@ -17,21 +17,21 @@ export function firstOnPage(size: number, parameter = 'page'): number {
 type PagerProps = {
   readonly size: number;
   readonly count: number;
+  /** The position of the first item that is shown. It lags behind the URL until a page loads. */
+  readonly first: number;
   /** The URL's parameter in place of `page`, for a page with several lists. */
   readonly parameter?: string;
 };
 
-export function Pager({ size, count, parameter = 'page' }: PagerProps) {
+export function Pager({ size, count, first, parameter = 'page' }: PagerProps) {
   const page = pageNumber(parameter);
   const last = Math.max(1, Math.ceil(count / size));
-  if (page === 1 && last === 1) return null;
+  if (page === 1 && last === 1 && first === 0) return null;
   const open = (next: number) => (): void => {
     const { path, query } = route.value;
     navigate(linkTo(path, { ...Object.fromEntries(query), [parameter]: String(next) }));
   };
-  const [from, to] = [firstOnPage(size, parameter) + 1, Math.min(count, page * size)].map(
-    showNumber,
-  );
+  const [from, to] = [first + 1, Math.min(count, first + size)].map(showNumber);
   return (
     <p class="row pager">
       <button type="button" disabled={page === 1} onClick={open(Math.min(last, page - 1))}>
@@ -41,9 +41,10 @@ export function Pager({ size, count, parameter = 'page' }: PagerProps) {
         Next
       </button>
       <span class="quiet">
-        {page > last
+        {first >= count
           ? `The list ends on page ${last}.`
           : `${from} to ${to} of ${showNumber(count)}`}
+        {first !== firstOnPage(size, parameter) && ` (waiting for page ${page})`}
       </span>
     </p>
   );

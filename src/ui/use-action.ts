@@ -33,9 +33,14 @@ function isFromFence(cause: Error | undefined): boolean {
   return cause?.message.includes('fenced or a read-only copy') === true;
 }
 
+/** Removes the latest error if an outage caused it. */
+export function dismissOutageError(): void {
+  if (isTransient(failure.peek()?.cause)) failure.value = undefined;
+}
+
 effect(() => {
   void recoveryCount.value;
-  if (isTransient(failure.peek()?.cause)) failure.value = undefined;
+  dismissOutageError();
 });
 effect(() => {
   if (!isReadOnly.value && isFromFence(failure.peek()?.cause)) failure.value = undefined;

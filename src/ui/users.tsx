@@ -3,34 +3,29 @@
 import { useSignal } from '@preact/signals';
 import type { RoleView, RuleView } from '../../include/dashboard.ts';
 import { ActionButton, ActionForm } from './action-controls.tsx';
-import {
-  callGateway,
-  fromBase64,
-  getJson,
-  readEach,
-  readGateway,
-  UNTIL_DONE,
-} from './api-client.ts';
+import { callGateway, readEach, readGateway, sendPut, UNTIL_DONE } from './api-client.ts';
 import { ConfirmButton } from './confirm-button.tsx';
 import { ErrorAlert } from './error-alert.tsx';
-import { compare, prefixEnd, readKey, showKey, showName } from './key-text.ts';
+import { readKey, showName } from './key-text.ts';
 import { type KeyRange, rangeOf } from './keys/folder.ts';
 import { firstOnPage, Pager } from './pager.tsx';
 import { usePolled } from './polled.ts';
+import { readRole, readUser, showRange, type User } from './roles.ts';
 
 const POLL_MS = 5_000;
 
 /** Users, and roles, per page. Each costs one request. */
 const PAGE = 50;
 
-type User = { readonly name: string; readonly roles: readonly string[] };
 type Access = {
   readonly isEnabled: boolean;
   /** True if the user root exists and has the role root. */
   readonly hasRoot: boolean;
   readonly userCount: number;
   readonly roleNames: readonly string[];
-  /** A page of each. */
+  /** A page of each, and the position at which it starts. */
+  readonly firstUser: number;
+  readonly firstRole: number;
   readonly users: readonly User[];
   readonly roles: readonly RoleView[];
 };
@@ -52,6 +47,8 @@ async function readAccess(
       (users.includes('root') && (await readUser('root', signal)).roles.includes('root')),
     userCount: users.length,
     roleNames: roles,
+    firstUser,
+    firstRole,
     users: await readEach(users.slice(firstUser, firstUser + PAGE), (name) =>
       readUser(name, signal),
     ),
@@ -61,25 +58,21 @@ async function readAccess(
   };
 }
 
-/** Reads a user's roles. @throws ApiError */
-export async function readUser(name: string, signal: AbortSignal): Promise<User> {
-  const { roles = [] } = await readGateway<{ roles?: string[] }>('auth/user/get', { name }, signal);
-  return { name, roles };
-}
-
-/** Reads a role's grants and deny rules. @throws ApiError */
-export function readRole(name: string, signal: AbortSignal): Promise<RoleView> {
-  return getJson(`role?${new URLSearchParams({ name })}`, signal);
-}
-
-/** A role has one rule per range, so a grant or its revocation would remove a deny rule there. */
-async function checkNotDenied(role: string, { key, range_end }: KeyRange): Promise<void> {
+/**
+ * A role has one rule per range, so a change there would replace or remove any other. Only a grant
+ * may replace a grant.
+ */
+async function checkRule(role: string, range: KeyRange, isDenial: boolean): Promise<void> {
   const { rules } = await readRole(role, UNTIL_DONE);
-  if (rules.some((rule) => rule.isDenial && rule.key === key && rule.range_end === range_end)) {
-    throw new Error(
-      'Nothing was changed: the role has a deny rule for these keys. Remove it first.',
-    );
-  }
+  const old = rules.find((rule) => rule.key === range.key && rule.range_end === range.range_end);
+  if (old === undefined || !(old.isDenial || isDenial)) return;
+  const kind = old.isDenial ? 'deny rule' : 'grant';
+  throw new Error(`Nothing was changed: the role has a ${kind} for these keys. Remove it first.`);
+}
+
+/** Makes a change that etcd's API lacks. */
+function changeRole(name: string, change: Readonly<Record<string, string>>): Promise<void> {
+  return sendPut(`role?${new URLSearchParams({ name, ...change })}`);
 }
 
 export function Users() {
@@ -98,9 +91,9 @@ export function Users() {
               <UserRow key={user.name} user={user} roles={now.roleNames} />
             ))}
           </ul>
-          <Pager size={PAGE} count={now.userCount} parameter="users" />
+          <Pager size={PAGE} count={now.userCount} first={now.firstUser} parameter="users" />
           <Form
-            fields={['name', 'password']}
+            fields={['name', 'password', 'repeat']}
             action="Add user"
             onSubmit={({ name, password }) => callGateway('auth/user/add', { name, password })}
           />
@@ -110,7 +103,7 @@ export function Users() {
               <RoleRow key={role.name} role={role} />
             ))}
           </ul>
-          <Pager size={PAGE} count={now.roleNames.length} parameter="roles" />
+          <Pager size={PAGE} count={now.roleNames.length} first={now.firstRole} parameter="roles" />
           <Form
             fields={['name']}
             action="Add role"
@@ -205,10 +198,7 @@ function UserRow({ user, roles }: { user: User; roles: readonly string[] }) {
           fields={['password', 'repeat']}
           action="Set password"
           result="The password was changed. This user's clients must log in with the new one."
-          onSubmit={async ({ password, repeat }) => {
-            if (password !== repeat) throw new Error('The two passwords differ.');
-            await callGateway('auth/user/changepw', { name, password });
-          }}
+          onSubmit={({ password }) => callGateway('auth/user/changepw', { name, password })}
         />
       )}
     </li>
@@ -224,6 +214,12 @@ function RoleRow({ role: { name, rules, filtersRanges } }: { role: RoleView }) {
       ))}
       {filtersRanges && <span class="quiet">filters ranges</span>}
       <span class="steps">
+        <ActionButton
+          title="With the filter, a list omits forbidden keys. Without it, such a list is rejected."
+          onPress={() => changeRole(name, { filtersRanges: String(!filtersRanges) })}
+        >
+          {filtersRanges ? 'Stop filtering' : 'Filter ranges'}
+        </ActionButton>
         <ConfirmButton
           isDestructive
           label="Delete"
@@ -234,7 +230,7 @@ function RoleRow({ role: { name, rules, filtersRanges } }: { role: RoleView }) {
           onConfirm={() => callGateway('auth/role/delete', { role: name })}
         />
       </span>
-      <GrantForm name={name} />
+      <RuleForm name={name} />
     </li>
   );
 }
@@ -244,7 +240,7 @@ function Rule({ role, rule }: { role: string; rule: RuleView }) {
   const { permType, key, range_end, isDenial } = rule;
   const text = (
     <>
-      {permType.toLowerCase()} <code>{showRange(key, range_end)}</code>
+      {permType.toLowerCase()} <code>{showRange(rule)}</code>
     </>
   );
   const revoke = () => callGateway('auth/role/revoke', { role, key, range_end });
@@ -252,7 +248,7 @@ function Rule({ role, rule }: { role: string; rule: RuleView }) {
     return (
       <ActionButton
         title={`Revoke this permission from ${showName(role)}`}
-        onPress={() => checkNotDenied(role, rule).then(revoke)}
+        onPress={() => checkRule(role, rule, false).then(revoke)}
       >
         {text} ×
       </ActionButton>
@@ -271,21 +267,33 @@ function Rule({ role, rule }: { role: string; rule: RuleView }) {
   );
 }
 
-/** Renders the form that grants a role a permission on a prefix, or on all keys. */
-function GrantForm({ name }: { name: string }) {
+/** Renders the form that grants or denies a role a permission on a prefix, or on all keys. */
+function RuleForm({ name }: { name: string }) {
   const isAll = useSignal(false);
+  const effect = useSignal('Grant');
   return (
     <ActionForm
       class="row"
       onSubmit={async (values, form) => {
-        const { permType, prefix = '' } = values;
+        const { permType = '', prefix = '' } = values;
         const range = rangeOf(readKey(prefix));
-        await checkNotDenied(name, range);
-        await callGateway('auth/role/grant', { name, perm: { permType, ...range } });
+        const isDenial = effect.value === 'Deny';
+        await checkRule(name, range, isDenial);
+        if (isDenial) await changeRole(name, { deny: permType, ...range });
+        else await callGateway('auth/role/grant', { name, perm: { permType, ...range } });
         empty(form, values);
         isAll.value = false;
       }}
     >
+      <select
+        aria-label="Kind of rule"
+        onChange={({ currentTarget }) => {
+          effect.value = currentTarget.value;
+        }}
+      >
+        <option value="Grant">grant</option>
+        <option value="Deny">deny</option>
+      </select>
       <select name="permType" aria-label="Permission type">
         {['READWRITE', 'READ', 'WRITE'].map((type) => (
           <option key={type} value={type}>
@@ -297,7 +305,7 @@ function GrantForm({ name }: { name: string }) {
       <input
         name="prefix"
         {...PLAIN}
-        aria-label="Grant: key prefix"
+        aria-label={`${effect.value}: key prefix`}
         placeholder="key prefix"
         required
         disabled={isAll.value}
@@ -312,21 +320,9 @@ function GrantForm({ name }: { name: string }) {
         />{' '}
         all keys
       </label>
-      <button type="submit">Grant</button>
+      <button type="submit">{effect.value}</button>
     </ActionForm>
   );
-}
-
-/** Formats a permission's keys as a prefix (`app/…`), a single key or a range. */
-function showRange(key: string, rangeEnd: string): string {
-  const first = fromBase64(key);
-  if (rangeEnd === '') return showKey(first);
-  const end = fromBase64(rangeEnd);
-  // A zero byte is the smallest key, and as an end it means that there is none.
-  const zero = Uint8Array.of(0);
-  if (compare(first, zero) <= 0 && compare(end, zero) === 0) return 'all keys';
-  if (compare(end, prefixEnd(first)) === 0) return `${showKey(first)}…`;
-  return `${showKey(first)} to ${showKey(end)}`;
 }
 
 type FormProps = {
@@ -353,6 +349,7 @@ function Form({ fields, action, result, onSubmit }: FormProps) {
       class="row"
       result={result}
       onSubmit={async (values, form) => {
+        if (values.password !== values.repeat) throw new Error('The two passwords differ.');
         await onSubmit(values);
         empty(form, values);
       }}

@@ -1,6 +1,6 @@
 /** Watches keys through etcd's JSON gateway. */
 
-import { ApiError, errorOf, isTransient, type Pair, readStream } from './api-client.ts';
+import { ApiError, errorOf, type Pair, readStream } from './api-client.ts';
 import { isLoginRequired, readLogin } from './login.ts';
 
 /** An event of a watch; a put when it has no type. */
@@ -86,11 +86,13 @@ export async function replay(
   });
 }
 
-/** Delay before reconnecting to an unavailable node. */
+/** Delay before a watch that has failed is tried again. */
 const RECONNECT_MS = 1_000;
 
 /** The receiver of a lasting watch. */
 export type Watcher = {
+  /** Returns the revision at which to start. */
+  readonly findStart: () => Promise<string>;
   readonly onEvents: (events: readonly WatchEvent[]) => void;
   /** Receives a message while the watch is interrupted, and '' once it recovers. */
   readonly onStatus: (message: string) => void;
@@ -99,16 +101,15 @@ export type Watcher = {
 };
 
 /**
- * Watches until `signal` aborts. After an outage or a new login, it resumes where it stopped.
- *
- * @throws ApiError for any other error
+ * Watches until `signal` aborts. After any error, such as an outage or a revoked permission, it
+ * tries again, and resumes where it stopped.
  */
 export async function keepWatching(
-  watched: Watched,
-  { onEvents, onStatus, onCompacted }: Watcher,
+  range: Omit<Watched, 'start_revision'>,
+  { findStart, onEvents, onStatus, onCompacted }: Watcher,
   signal: AbortSignal,
 ): Promise<void> {
-  let { start_revision } = watched;
+  let start_revision = '';
   const deliver = (events: readonly WatchEvent[]): void => {
     const last = events.at(-1);
     if (last !== undefined) start_revision = String(Number(last.kv.mod_revision) + 1);
@@ -119,15 +120,17 @@ export async function keepWatching(
     start_revision = await onCompacted(cause.revision);
   };
   while (!signal.aborted) {
-    let status = 'Live updates are interrupted.';
-    await watch({ ...watched, start_revision }, deliver, signal, () => onStatus(''))
-      .catch(skipCompacted)
-      .catch((cause: Error) => {
-        if (!signal.aborted && !isTransient(cause)) throw cause;
-        status += ` ${cause.message}`;
-      });
+    let reason = '';
+    try {
+      start_revision ||= await findStart();
+      const watched = { ...range, start_revision };
+      await watch(watched, deliver, signal, () => onStatus('')).catch(skipCompacted);
+    } catch (cause) {
+      reason = (cause as Error).message;
+    }
     if (signal.aborted) return;
-    if (!isLoginRequired.peek()) onStatus(`${status} Reconnecting…`);
+    const status = `Live updates are interrupted. ${reason} Reconnecting…`;
+    if (!isLoginRequired.peek()) onStatus(start_revision === '' ? reason : status);
     await new Promise((resolve) => setTimeout(resolve, RECONNECT_MS));
   }
 }

@@ -68,6 +68,6 @@ function readLevel(name: string, text: string): number {
   const isSize = /bytes/i.test(name);
   const level = (isSize ? parseByteSize : parseCount)(text.trim() || '0');
   if (level !== undefined) return level;
-  const expected = `is not ${isSize ? SIZE_FORM : COUNT_FORM}`;
-  throw new RpcError(GrpcCode.InvalidArgument, `${JSON.stringify(text)} ${expected}`);
+  const reason = `${name} ${JSON.stringify(text)}: expected ${isSize ? SIZE_FORM : COUNT_FORM}`;
+  throw new RpcError(GrpcCode.InvalidArgument, reason);
 }

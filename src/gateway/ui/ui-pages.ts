@@ -79,7 +79,7 @@ export function createUiPages(sources: UiSources): {
     ['/ui/defragment', put((each) => void defragment(node, channels, each, findAddresses))],
     ['/ui/leader', put((exchange) => void moveLeader(node, exchange))],
     ['/ui/member', { methods: ['GET', 'PUT'], handle: handleMember }],
-    ['/ui/role', get((exchange) => void handleRole(node, exchange))],
+    ['/ui/role', { methods: ['GET', 'PUT'], handle: (each) => void handleRole(node, each) }],
     ['/ui/session', put((exchange) => void handleSession(node, exchange))],
   ]);
   if (faults !== undefined) {

@@ -3,20 +3,16 @@
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import {
-  BLOCK_SECONDS_MAX,
-  type ClientControlRequest,
-  type ClientControlResult,
   type ClientName,
   type ClientsReport,
   LOAD_WINDOW_SECONDS,
-  type MissingMember,
 } from '../../../include/clients.ts';
-import { parseDuration } from '../../base/quantities.ts';
 import { type Columns, clientTables, LOAD_LISTS } from '../../model/client-tables.ts';
 import { ActionButton } from '../action-controls.tsx';
-import { fromBase64, getJson, sendPut, toBase64 } from '../api-client.ts';
+import { fromBase64, getJson, toBase64 } from '../api-client.ts';
 import { ConfirmButton } from '../confirm-button.tsx';
 import { ErrorAlert } from '../error-alert.tsx';
+import { FIELD_LABELS } from '../field-labels.ts';
 import { showBytes, showNumber, truncate } from '../format.ts';
 import { HeadedTable } from '../headed-table.tsx';
 import { readKey, showKey, showName } from '../key-text.ts';
@@ -24,6 +20,8 @@ import { nodeName, readClusterView } from '../member-names.ts';
 import { navigate, route } from '../navigation.ts';
 import { usePolled } from '../polled.ts';
 import { linkTo } from '../route.ts';
+import { BlockForm } from './block-form.tsx';
+import { control, describeMissing, type Target } from './control.ts';
 
 const POLL_MS = 2_000;
 
@@ -40,36 +38,10 @@ const TABLES = clientTables<string>({
   bytes: showBytes,
 });
 
-type Target = Pick<ClientControlRequest, 'by' | 'name'>;
-
 function readReport(signal: AbortSignal): Promise<ClientsReport<string>> {
   const query = new URLSearchParams(route.value.query);
   query.set('prefix', toBase64(readKey(query.get('prefix') ?? '')));
   return getJson(`callers?${query}`, signal);
-}
-
-function describeMissing(missing: readonly MissingMember[]): string {
-  return missing
-    .map(({ nodeId, reason }) => `${nodeName(nodeId)} is left out: ${reason}.`)
-    .join(' ');
-}
-
-function readBlockSeconds(text: string): number {
-  const ms = parseDuration(text, BLOCK_SECONDS_MAX * 1_000);
-  if (ms) return Math.ceil(ms / 1_000);
-  const expected = `a duration such as 30s or 10m, up to ${BLOCK_SECONDS_MAX / 3_600}h`;
-  throw new Error(`Cannot block for ${JSON.stringify(text)}: expected ${expected}.`);
-}
-
-async function control(
-  action: ClientControlRequest['action'],
-  target: Target,
-  duration?: string,
-): Promise<void> {
-  const seconds = duration === undefined ? 0 : readBlockSeconds(duration);
-  const query = new URLSearchParams({ action, ...target, seconds: String(seconds) });
-  const { missing } = await sendPut<ClientControlResult>(`callers?${query}`);
-  if (missing.length > 0) throw new Error(`${describeMissing(missing)} Repeat this later.`);
 }
 
 export function Activity() {
@@ -115,10 +87,10 @@ function Filter() {
         IP address <input {...field('address')} />
       </label>
       <label>
-        Prefix depth <input class="short" {...field('depth', '2')} />
+        {FIELD_LABELS.depth} <input class="short" {...field('depth', '2')} />
       </label>
       <label>
-        Rows <input class="short" {...field('limit', '10')} />
+        {FIELD_LABELS.limit} <input class="short" {...field('limit', '10')} />
       </label>
       <button type="submit">Filter</button>
     </form>
@@ -130,7 +102,7 @@ function targetOf({ user, address }: ClientName): Target {
 }
 
 function Lists({ report }: { report: ClientsReport<string> }) {
-  const duration = useSignal('10m');
+  const picked = useSignal<Target | undefined>(undefined);
   const disconnect = (target: Target) => (
     <ConfirmButton
       label="Disconnect"
@@ -140,21 +112,21 @@ function Lists({ report }: { report: ClientsReport<string> }) {
   );
   const stop = (row: ClientName) => {
     const target = targetOf(row);
-    const effect = `Rejects ${showName(target.name)} for ${duration.value}.`;
-    const block = () => control('block', target, duration.value);
+    const pick = (): void => {
+      picked.value = { ...target };
+    };
     return target.name === '' ? null : (
       <>
         {disconnect(target)}{' '}
-        <ConfirmButton isDestructive label="Block" effect={effect} onConfirm={block} />
+        <button type="button" class="danger" onClick={pick}>
+          Block…
+        </button>
       </>
     );
   };
   const unblock = (row: ClientName) => (
     <ActionButton onPress={() => control('unblock', targetOf(row))}>Unblock</ActionButton>
   );
-  const setDuration = (event: Event): void => {
-    duration.value = (event.target as HTMLInputElement).value.trim();
-  };
   return (
     <>
       {LOAD_LISTS.map(([list, title]) => (
@@ -167,11 +139,7 @@ function Lists({ report }: { report: ClientsReport<string> }) {
         />
       ))}
       <List title="Blocks" columns={TABLES.blocks} rows={report.blocks} actions={unblock} />
-      <p class="filter">
-        <label>
-          Duration of a new block <input class="short" defaultValue="10m" onInput={setDuration} />
-        </label>
-      </p>
+      <BlockForm picked={picked.value} />
       <List
         title={`Connections (${showNumber(report.connectionCount)})`}
         columns={TABLES.connections}

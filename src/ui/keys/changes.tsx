@@ -39,18 +39,15 @@ export function Changes({ range, from, onOpen }: ChangesProps) {
       if (waiting.length === 0) requestAnimationFrame(draw);
       for (const event of events) waiting.push(lineOf(event));
     };
-    const reportError = (reason: string): void => {
+    const onStatus = (reason: string): void => {
       errorMessage.value = reason;
     };
     const onCompacted = async (oldestRevision: string): Promise<string> => {
       gap.value = ` Changes before revision ${oldestRevision} were compacted, and may be missing.`;
       return oldestRevision;
     };
-    keepWatching(
-      { ...range, start_revision: String(from) },
-      { onEvents, onStatus: reportError, onCompacted },
-      signal,
-    ).catch((cause: Error) => reportError(cause.message));
+    const findStart = async (): Promise<string> => String(from);
+    return keepWatching(range, { findStart, onEvents, onStatus, onCompacted }, signal);
   }, []);
   return (
     <>

@@ -29,6 +29,8 @@ export type EditorOptions = {
 
 /** A mounted editor. */
 export type Editor = {
+  /** Replaces the text, unless the editor has it already. */
+  readonly show: (text: string) => void;
   /** Underlines a syntax error, or removes the underline. */
   readonly mark: (problem: SyntaxProblem | undefined) => void;
   readonly destroy: () => void;
@@ -76,6 +78,12 @@ export function mountEditor(host: HTMLElement, options: EditorOptions): Editor {
       }),
     ],
   });
+  const show = (text: string): void => {
+    const { doc, selection } = view.state;
+    if (text === doc.toString()) return;
+    const anchor = Math.min(selection.main.head, text.length);
+    view.dispatch({ changes: { from: 0, to: doc.length, insert: text }, selection: { anchor } });
+  };
   const mark = (problem: SyntaxProblem | undefined): void => {
     const { length } = view.state.doc;
     const diagnostics = (problem === undefined ? [] : [problem]).map(({ offset, message }) => {
@@ -84,5 +92,5 @@ export function mountEditor(host: HTMLElement, options: EditorOptions): Editor {
     });
     view.dispatch(setDiagnostics(view.state, diagnostics));
   };
-  return { mark, destroy: () => view.destroy() };
+  return { show, mark, destroy: () => view.destroy() };
 }

@@ -7,12 +7,14 @@ import { signal } from '@preact/signals';
 import {
   callGateway,
   fromBase64,
+  isTransient,
   type Pair,
   type RangeResponse,
   readGateway,
   toBase64,
   UNTIL_DONE,
 } from '../api-client.ts';
+import { dismissOutageError } from '../use-action.ts';
 import { keepWatching, type WatchEvent } from '../watch.ts';
 import type { Draft } from './draft.ts';
 import { type KeyHistory, readHistory } from './history.ts';
@@ -36,6 +38,8 @@ export class KeyModel {
   #unseenCount = 0;
   /** The unsaved edit, if there is one. */
   #draft: Draft | undefined;
+  /** The values of the saves that may still take effect, in base64. */
+  readonly #unconfirmed: Set<string> = new Set();
 
   /** @param leaving aborts when the key's view is closed */
   constructor(key: Uint8Array, leaving: AbortSignal) {
@@ -51,14 +55,13 @@ export class KeyModel {
     const onEvents = (events: readonly WatchEvent[]): void => {
       for (const { type, kv } of events) this.#update(type === undefined ? kv : undefined);
     };
-    try {
-      const start_revision = await this.#reload(signal);
+    const findStart = async (): Promise<string> => {
+      const revision = await this.#reload(signal);
       if (this.shown.value === undefined) await this.loadHistory();
-      const watcher = { onEvents, onStatus, onCompacted: () => this.#reload(signal) };
-      await keepWatching({ key: this.#key, start_revision }, watcher, signal);
-    } catch (cause) {
-      if (!signal.aborted) onStatus((cause as Error).message);
-    }
+      return revision;
+    };
+    const watcher = { findStart, onEvents, onStatus, onCompacted: () => this.#reload(signal) };
+    await keepWatching({ key: this.#key }, watcher, signal);
   }
 
   /** Records the unsaved edit. While there is one, other writes are not shown until `catchUp`. */
@@ -103,11 +106,21 @@ export class KeyModel {
 
   /** Saves the editor's text. The user may go on typing meanwhile. */
   async #save(revision: string, value: Uint8Array): Promise<void> {
+    const sent = toBase64(value);
+    const before = this.shown.value;
+    const isRepeated = this.#unconfirmed.has(sent);
+    this.#unconfirmed.add(sent);
     this.savingCount.value += 1;
     try {
       const pair = await this.#put(revision, value);
+      this.#unconfirmed.clear();
       // Any other value is a later write of another client, which the view reports as such.
-      if (pair !== undefined && (pair.value ?? '') === toBase64(value)) this.shown.value = pair;
+      if (holds(pair, sent)) this.shown.value = pair;
+    } catch (cause) {
+      // The watch has delivered the write, although its response was lost.
+      if (this.shown.value !== before && holds(this.shown.value, sent)) return;
+      if (!isTransient(cause) && !isRepeated) this.#unconfirmed.delete(sent);
+      throw cause;
     } finally {
       this.savingCount.value -= 1;
     }
@@ -127,6 +140,7 @@ export class KeyModel {
   /** Shows a pair, and drops the unsaved edit. */
   #replace(pair: Pair | undefined): void {
     this.#draft = undefined;
+    this.#unconfirmed.clear();
     if (this.shown.value !== undefined) this.replacedCount.value += 1;
     this.shown.value = pair;
   }
@@ -135,7 +149,11 @@ export class KeyModel {
     if (pair?.mod_revision === this.newest.value?.mod_revision) return;
     this.newest.value = pair;
     const isEditing = this.#draft !== undefined || this.savingCount.value > 0;
-    if (pair !== undefined && !isEditing) this.#replace(pair);
+    if (pair !== undefined && this.#unconfirmed.has(pair.value ?? '')) {
+      this.#unconfirmed.clear();
+      this.shown.value = pair;
+      dismissOutageError();
+    } else if (pair !== undefined && !isEditing) this.#replace(pair);
     if (this.history.value !== undefined) void this.#followHistory();
   }
 
@@ -172,6 +190,21 @@ export class KeyModel {
 export function create(path: Uint8Array, value: Uint8Array): Promise<void> {
   const key = toBase64(path);
   return write(key, '0', { request_put: { key, value: toBase64(value) } });
+}
+
+/** Returns true if a key exists and has this value. @throws ApiError */
+export async function hasValue(
+  path: Uint8Array,
+  value: Uint8Array,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const { kvs } = await readGateway<RangeResponse>('kv/range', { key: toBase64(path) }, signal);
+  return holds(kvs?.[0], toBase64(value));
+}
+
+/** Returns true if there is a pair, and it has this value. @param value in base64 */
+function holds(pair: Pair | undefined, value: string): boolean {
+  return pair !== undefined && (pair.value ?? '') === value;
 }
 
 /** Decodes a pair's value. */

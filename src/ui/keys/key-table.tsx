@@ -13,6 +13,7 @@ import { KEYS_POLL_MS, relativeName } from './folder.ts';
 import { keyLink, listingLink } from './links.ts';
 import { type Listing, ROWS_MAX, readPreviews, readRows, type Sort } from './listing.ts';
 import { leaseOf } from './recipes.ts';
+import { withTree } from './tree-root.ts';
 
 /** Rows per page. */
 const PAGE = 50;
@@ -25,9 +26,13 @@ export function KeyTable({ listing, isShown }: { listing: Listing; isShown: bool
       <SearchForm
         label="Search key names"
         value={listing.search}
-        onSearch={(search) => navigate(listingLink({ ...listing, search }))}
+        onSearch={(search) => navigate(withTree(listingLink({ ...listing, search })))}
       />
-      {isShown ? <Results key={link} listing={listing} /> : <a href={link}>Show as a table</a>}
+      {isShown ? (
+        <Results key={link} listing={listing} />
+      ) : (
+        <a href={withTree(link)}>Show as a table</a>
+      )}
     </>
   );
 }
@@ -53,7 +58,7 @@ function Results({ listing }: { listing: Listing }) {
         {describeRows(listing, pairs.length, hasMore)}
       </p>
       {page.length > 0 && <Table key={first} listing={listing} pairs={page} />}
-      <Pager size={PAGE} count={pairs.length} />
+      <Pager size={PAGE} count={pairs.length} first={first} />
     </>
   );
 }
@@ -90,7 +95,7 @@ function Table({ listing, pairs }: { listing: Listing; pairs: readonly Pair[] })
           {pairs.map((pair) => (
             <tr key={pair.key}>
               <th scope="row">
-                <a class="name" href={keyLink(fromBase64(pair.key))}>
+                <a class="name" href={withTree(keyLink(fromBase64(pair.key)))}>
                   {relativeName(fromBase64(pair.key), listing.prefix)}
                 </a>
               </th>
@@ -114,7 +119,7 @@ function SortHead({ listing, sort, name }: { listing: Listing; sort: Sort; name:
   const order = listing.isDescending ? 'descending' : 'ascending';
   return (
     <th scope="col" aria-sort={isSorted ? order : undefined}>
-      <a href={listingLink({ ...listing, sort, isDescending })}>{name}</a>
+      <a href={withTree(listingLink({ ...listing, sort, isDescending }))}>{name}</a>
     </th>
   );
 }

@@ -3,17 +3,21 @@
 import { useSignal } from '@preact/signals';
 import { useEffect, useMemo, useRef } from 'preact/hooks';
 import { ActionButton } from '../action-controls.tsx';
-import type { Pair } from '../api-client.ts';
+import { isTransient, type Pair } from '../api-client.ts';
 import { ConfirmButton } from '../confirm-button.tsx';
 import { ErrorAlert } from '../error-alert.tsx';
 import { readKey, showKey } from '../key-text.ts';
 import { useAbortedEffect, useLeaving } from '../leaving.ts';
 import { hasUnsavedEdits, mayDiscardEdits } from '../navigation.ts';
 import { recoveryCount } from '../node-state.ts';
-import { DiffView } from './diff-view.tsx';
+import { usePolled } from '../polled.ts';
+import type { Draft } from './draft.ts';
+import { KEYS_POLL_MS } from './folder.ts';
+import type { KeyHistory } from './history.ts';
 import { History } from './history-view.tsx';
-import { create, KeyModel, valueBytes } from './key-model.ts';
+import { create, hasValue, KeyModel, valueBytes } from './key-model.ts';
 import { leaseOf } from './recipes.ts';
+import { StaleWarning } from './stale-warning.tsx';
 import { Value } from './value.tsx';
 import { diffValues } from './value-formats.ts';
 
@@ -31,7 +35,10 @@ export function KeyView({ path }: { path: Uint8Array }) {
   const history = model.history.value;
   // During a save, the newest pair may be that very write.
   const isStale = newest !== shown && model.savingCount.value === 0;
-  const isUnknown = shown === undefined && history?.changes.length === 0;
+  const lines = useMemo(
+    () => isStale && shown && newest && diffValues(valueBytes(shown), valueBytes(newest)),
+    [isStale, shown, newest],
+  );
   return (
     <article>
       <h1 ref={heading} tabIndex={-1}>
@@ -40,12 +47,12 @@ export function KeyView({ path }: { path: Uint8Array }) {
       {shown !== undefined && <Metadata pair={shown} />}
       <ErrorAlert text={model.errorMessage.value} />
       {newest === undefined && (shown ?? history) !== undefined && (
-        <p role="status">This key {isUnknown ? 'does not exist' : 'has been deleted'}.</p>
+        <p role="status">{describeAbsence(shown, history)}</p>
       )}
-      {newest !== undefined && shown !== undefined && isStale && (
+      {newest !== undefined && lines && (
         <StaleWarning
-          shown={shown}
-          newest={newest}
+          at={`revision ${newest.mod_revision}`}
+          lines={lines}
           onShow={() => model.catchUp()}
           onOverwrite={() => model.overwrite()}
         />
@@ -60,6 +67,7 @@ export function KeyView({ path }: { path: Uint8Array }) {
             isDestructive
             label="Delete"
             effect="You can restore the key from its history until that history is compacted."
+            subject={newest.mod_revision}
             onConfirm={() => model.remove()}
           />
         )}
@@ -79,7 +87,16 @@ export function KeyView({ path }: { path: Uint8Array }) {
   );
 }
 
-/** Renders the displayed pair's value. Its editor outlasts a save. */
+/** Says that a key is missing, and warns if it would come back without its lease. */
+function describeAbsence(shown: Pair | undefined, history: KeyHistory | undefined): string {
+  if (shown === undefined && history?.changes.length === 0) return 'This key does not exist.';
+  const last = shown ?? history?.changes.find(({ pair }) => pair !== undefined)?.pair;
+  if (last === undefined || leaseOf(last) === '') return 'This key has been deleted.';
+  const warning = 'If you recreate or restore it, it has no lease and never expires.';
+  return `This key has been deleted. ${warning}`;
+}
+
+/** Renders the displayed pair's value. */
 function ShownValue({ model, name }: { model: KeyModel; name: string }) {
   const typed = useRef(typedAhead?.name === name ? typedAhead.text : undefined).current;
   useEffect(() => {
@@ -91,7 +108,7 @@ function ShownValue({ model, name }: { model: KeyModel; name: string }) {
   if (bytes === undefined) return null;
   return (
     <Value
-      key={replacedCount}
+      replacedCount={replacedCount}
       name={name}
       bytes={bytes}
       typed={replacedCount === 0 ? typed : undefined}
@@ -99,35 +116,6 @@ function ShownValue({ model, name }: { model: KeyModel; name: string }) {
       onSave={(value) => model.save(value)}
       onEdit={(draft) => model.edit(draft)}
     />
-  );
-}
-
-type StaleWarningProps = {
-  readonly shown: Pair;
-  readonly newest: Pair;
-  readonly onShow: () => void;
-  readonly onOverwrite: () => Promise<void>;
-};
-
-/** Warns that another client wrote the key during an edit, and shows what it changed. */
-function StaleWarning({ shown, newest, onShow, onOverwrite }: StaleWarningProps) {
-  const lines = useMemo(() => diffValues(valueBytes(shown), valueBytes(newest)), [shown, newest]);
-  const isEdited = hasUnsavedEdits.value;
-  return (
-    <div class="notice" role="status">
-      <p>Another client changed this key at revision {newest.mod_revision}.</p>
-      {lines.length > 0 && <DiffView lines={lines} />}
-      <p class="row">
-        <button type="button" onClick={onShow}>
-          {isEdited ? 'Discard my changes' : 'Show latest'}
-        </button>
-        {isEdited && (
-          <ActionButton class="danger" onPress={onOverwrite}>
-            Overwrite with my changes
-          </ActionButton>
-        )}
-      </p>
-    </div>
   );
 }
 
@@ -144,9 +132,41 @@ function Metadata({ pair }: { pair: Pair }) {
 
 type NewKeyProps = { readonly prefix: Uint8Array; readonly onDone: (key: Uint8Array) => void };
 
+/** A request to create a key, with the editor's draft and the text that it had. */
+type Creation = {
+  readonly path: Uint8Array;
+  readonly value: Uint8Array;
+  readonly draft: Draft;
+  readonly text: string;
+};
+
 /** Renders the form that creates a key. */
 export function NewKey({ prefix, onDone }: NewKeyProps) {
   const name = useSignal(showKey(prefix));
+  const leaving = useLeaving();
+  /** The requests that have failed and may still take effect. */
+  const unconfirmed = useRef<readonly Creation[]>([]);
+  /** Opens the created key, unless the user has gone on to another one. */
+  const finish = ({ path, draft, text }: Creation): void => {
+    unconfirmed.current = [];
+    if (leaving.aborted || showKey(readKey(name.value)) !== showKey(path)) return;
+    if (draft.text.value !== text) typedAhead = { name: showKey(path), text: draft.text.value };
+    hasUnsavedEdits.value = false;
+    onDone(path);
+  };
+  usePolled(KEYS_POLL_MS, async (signal) => {
+    for (const sent of unconfirmed.current) {
+      if (await hasValue(sent.path, sent.value, signal)) return finish(sent);
+    }
+  });
+  const save = async (value: Uint8Array, draft: Draft): Promise<void> => {
+    const sent = { path: readKey(name.value), value, draft, text: draft.text.value };
+    await create(sent.path, value).catch((cause: Error) => {
+      if (isTransient(cause)) unconfirmed.current = [...unconfirmed.current, sent];
+      throw cause;
+    });
+    finish(sent);
+  };
   return (
     <article>
       <h1>New key</h1>
@@ -160,19 +180,7 @@ export function NewKey({ prefix, onDone }: NewKeyProps) {
           }}
         />
       </label>
-      <Value
-        name={name.value}
-        bytes={NOTHING}
-        action="Create"
-        onSave={async (value, { text }) => {
-          const sent = text.value;
-          const path = readKey(name.value);
-          await create(path, value);
-          if (text.value !== sent) typedAhead = { name: showKey(path), text: text.value };
-          hasUnsavedEdits.value = false;
-          onDone(path);
-        }}
-      />
+      <Value name={name.value} bytes={NOTHING} action="Create" onSave={save} />
     </article>
   );
 }

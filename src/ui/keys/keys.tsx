@@ -16,7 +16,9 @@ import { FolderView } from './folder-view.tsx';
 import { KeyView, NewKey } from './key-view.tsx';
 import { folderLink, keyLink, newKeyLink, type Open, readKeysRoute, v2Link } from './links.ts';
 import { Tree } from './tree.tsx';
-import { V2File, V2Tree } from './v2-tree.tsx';
+import { treeRoot, withTree } from './tree-root.ts';
+import { V2File } from './v2-file.tsx';
+import { V2Tree } from './v2-tree.tsx';
 
 const NO_LEADER = 'The node has no leader, so the keys shown may be stale.';
 
@@ -30,26 +32,23 @@ narrow.addEventListener('change', () => {
 });
 
 export function Keys() {
-  const prefix = useSignal(ALL);
+  const prefix = treeRoot();
   const open = readKeysRoute(route.value.query);
   /** The key or folder from which the user navigated up. */
   const left = useSignal<Uint8Array | undefined>(undefined);
   const go = (link: string, from?: Uint8Array): void => {
-    navigate(link);
+    navigate(withTree(link));
     left.value = from;
   };
   const onOpen = (path: Uint8Array): void => go(keyLink(path));
   const onOpenFolder = (path: Uint8Array): void => go(folderLink(path));
-  const onFind = (path: Uint8Array): void => {
-    prefix.value = path;
-    onOpenFolder(path);
-  };
+  const onFind = (path: Uint8Array): void => navigate(withTree(folderLink(path), path));
 
   const { kind, path } = open;
   const bytes = path instanceof Uint8Array ? path : undefined;
   const isSingleColumn = isNarrow.value;
   const isFolder = kind === 'folder';
-  const root = isSingleColumn && isFolder ? path : prefix.value;
+  const root = isSingleColumn && isFolder ? path : prefix;
   // A narrow window has space for either the folder's list or its table.
   const hasTable = !isSingleColumn || (isFolder && open.isTableRequested);
   const folder = isFolder ? path : parentOf(bytes, ALL);
@@ -60,6 +59,7 @@ export function Keys() {
   );
   const treePane = (
     <section key="tree" class="tree">
+      {!isSingleColumn && prefix.length > 0 && <AllKeysLink />}
       {(!isSingleColumn || (isFolder && !hasTable)) && (
         <Tree
           key={toBase64(root)}
@@ -82,7 +82,7 @@ export function Keys() {
         {isSingleColumn && (!isFolder || path.length > 0) && (
           <ParentLink
             key={bytes === undefined ? kind : toBase64(bytes)}
-            to={parentOf(bytes, prefix.value)}
+            to={parentOf(bytes, prefix)}
             onUp={(path) => go(folderLink(path), bytes)}
           />
         )}
@@ -90,6 +90,15 @@ export function Keys() {
       {/* The panes are keyed, so that a change of layout keeps an unsaved edit. */}
       {isSingleColumn ? [detailPane, treePane] : [treePane, detailPane]}
     </main>
+  );
+}
+
+/** Leads from a narrowed tree to the whole one. */
+function AllKeysLink() {
+  return (
+    <a class="entry up" href={folderLink(ALL)}>
+      All keys
+    </a>
   );
 }
 

@@ -3,6 +3,8 @@
  *
  *   #keys?key=app/name     #keys?prefix=app/&search=web&sort=modified&order=desc&page=2
  *   #keys?v2=/dir/file     #keys?new=app/
+ *
+ * `tree=app/` in any of them narrows the tree to a prefix.
  */
 
 import { readKey, showKey } from '../key-text.ts';

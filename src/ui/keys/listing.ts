@@ -16,7 +16,7 @@ export type Sort = (typeof SORTS)[number];
 /** The keys to list and their order. */
 export type Listing = {
   readonly prefix: Uint8Array;
-  /** Text that a key must contain after the prefix, in either case. Empty for all keys. */
+  /** Text that a key must contain, in either case. Empty for all keys. */
   readonly search: string;
   readonly sort: Sort;
   readonly isDescending: boolean;
@@ -72,7 +72,7 @@ export async function readRows(
   return { pairs: isDescending ? ascending.reverse() : ascending, hasMore: matchCount > ROWS_MAX };
 }
 
-/** Yields the keys under a prefix whose remaining name contains `search`, in batches, by key. */
+/** Yields the keys under a prefix whose name contains `search`, in batches, by key. */
 export async function* searchKeys(
   prefix: Uint8Array,
   search: string,
@@ -80,9 +80,13 @@ export async function* searchKeys(
   onProgress: (searchedCount: number) => void = () => {},
 ): AsyncGenerator<readonly Pair[]> {
   const request = { ...rangeOf(prefix), limit: SEARCH_PAGE, keys_only: true };
+  // Every key contains the prefix, so a part of that counts only in the rest of a name.
+  const skippedBytes = keyContains(prefix, search) ? prefix.length : 0;
+  const isMatch = (key: Uint8Array): boolean =>
+    keyContains(key.length > skippedBytes ? key.subarray(skippedBytes) : key, search);
   for (let searchedCount = SEARCH_PAGE; ; searchedCount += SEARCH_PAGE) {
     const { kvs = [], more } = await readGateway<RangeResponse>('kv/range', request, signal);
-    yield kvs.filter(({ key }) => keyContains(fromBase64(key).subarray(prefix.length), search));
+    yield kvs.filter(({ key }) => isMatch(fromBase64(key)));
     const last = kvs.at(-1);
     if (more !== true || last === undefined) return;
     request.key = toBase64(Uint8Array.from([...fromBase64(last.key), 0]));

@@ -1,71 +1,69 @@
-/** Lists the keys that a user's roles can read, for a user who cannot read all keys. */
+/** Stands in for a tree that the user may not list, with the keys that the user may read. */
 
-import { useSignal } from '@preact/signals';
+import type { RuleView } from '../../../include/dashboard.ts';
 import { fromBase64, readEach } from '../api-client.ts';
-import { compare, prefixEnd, showKey } from '../key-text.ts';
-import { useAbortedEffect } from '../leaving.ts';
+import { list } from '../format.ts';
+import { showKey } from '../key-text.ts';
 import { user } from '../login.ts';
-import { readRole, readUser } from '../users.tsx';
+import { usePolled } from '../polled.ts';
+import { prefixOf, readRole, readUser, showRange } from '../roles.ts';
 
-/** A prefix, a single key, or a range, which the tree cannot show. */
-type ReadableRange = {
-  readonly kind: 'folder' | 'key' | 'range';
-  readonly path: Uint8Array;
-  readonly text: string;
-};
+const POLL_MS = 5_000;
 
 type PermittedProps = {
   readonly onOpen: (key: Uint8Array) => void;
   readonly onFind: (prefix: Uint8Array) => void;
 };
 
-export function Permitted({ onOpen, onFind }: PermittedProps) {
-  const ranges = useSignal<readonly ReadableRange[]>([]);
-  useAbortedEffect((signal) => {
-    // If this request is rejected too, the user already sees the earlier error.
-    readRanges(user.value, signal).then(
-      (found) => {
-        ranges.value = found;
-      },
-      () => undefined,
-    );
-  }, []);
-  if (ranges.value.length === 0) return null;
+export function Permitted(props: PermittedProps) {
+  // If this request fails too, the view beside the tree shows the error.
+  const rules = usePolled(POLL_MS, (signal) => readRules(user.value, signal)).value.value;
+  if (rules === undefined) return null;
+  const grants = rules.filter(({ isDenial }) => !isDenial);
+  const denied = rules.filter(({ isDenial }) => isDenial).map(showRange);
+  if (grants.length === 0) return <p>Your roles allow you to read no keys.</p>;
   return (
     <>
       <p>You have permission to read:</p>
       <ul>
-        {ranges.value.map(({ kind, path, text }) => (
+        {[...new Map(grants.map((rule) => [showRange(rule), rule]))].map(([text, rule]) => (
           <li key={text}>
-            {kind === 'range' ? (
-              <code class="entry">{text}</code>
-            ) : (
-              <button
-                type="button"
-                class={`entry ${kind}`}
-                onClick={() => (kind === 'folder' ? onFind(path) : onOpen(path))}
-              >
-                {text}
-              </button>
-            )}
+            <Grant rule={rule} {...props} />
           </li>
         ))}
       </ul>
+      {denied.length > 0 && (
+        <p class="notice denied">
+          You may not read <code>{list([...new Set(denied)])}</code>, and so cannot list a folder
+          that includes those keys. Enter a key or a narrower prefix above, or ask an administrator
+          to press “Filter ranges” for your role.
+        </p>
+      )}
     </>
   );
 }
 
-async function readRanges(name: string, signal: AbortSignal): Promise<readonly ReadableRange[]> {
+/** Renders a prefix or a key as a button. The tree cannot show any other range. */
+function Grant({ rule, onOpen, onFind }: PermittedProps & { readonly rule: RuleView }) {
+  const prefix = prefixOf(rule);
+  if (prefix !== undefined && prefix.length > 0) {
+    return (
+      <button type="button" class="entry folder" onClick={() => onFind(prefix)}>
+        {showKey(prefix)}
+      </button>
+    );
+  }
+  if (rule.range_end !== '') return <code class="entry">{showRange(rule)}</code>;
+  return (
+    <button type="button" class="entry" onClick={() => onOpen(fromBase64(rule.key))}>
+      {showRange(rule)}
+    </button>
+  );
+}
+
+/** Reads the rules of a user's roles that concern reads. */
+async function readRules(name: string, signal: AbortSignal): Promise<readonly RuleView[]> {
   const { roles } = await readUser(name, signal);
   const found = await readEach(roles, (role) => readRole(role, signal));
-  const rules = found.flatMap((role) => role.rules);
-  return rules.flatMap(({ permType, key, range_end, isDenial }): readonly ReadableRange[] => {
-    if (permType === 'WRITE' || isDenial) return [];
-    const path = fromBase64(key);
-    const text = showKey(path);
-    if (range_end === '') return [{ kind: 'key', path, text }];
-    const end = fromBase64(range_end);
-    if (compare(end, prefixEnd(path)) === 0) return [{ kind: 'folder', path, text }];
-    return [{ kind: 'range', path, text: `${text} to ${showKey(end)}` }];
-  });
+  return found.flatMap(({ rules }) => rules).filter(({ permType }) => permType !== 'WRITE');
 }

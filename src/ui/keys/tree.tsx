@@ -4,6 +4,7 @@ import { useSignal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
 import { toBase64 } from '../api-client.ts';
 import { ErrorAlert } from '../error-alert.tsx';
+import { isDenied } from '../error-text.ts';
 import { compare, startsWith } from '../key-text.ts';
 import { usePolled } from '../polled.ts';
 import { type Entry, KEYS_POLL_MS, readFolder, relativeName } from './folder.ts';
@@ -32,11 +33,10 @@ export function Tree(props: TreeProps) {
     (signal) => readFolder(prefix, entriesMax.value, signal),
     { inputs: [entriesMax.value], isCostly: true },
   );
+  // The view beside the tree shows the error.
+  if (isDenied(errorMessage.value)) return <Permitted {...props} />;
   const alert = <ErrorAlert text={errorMessage.value} />;
-  if (value.value === undefined) {
-    // The view beside the tree shows why not all keys are readable.
-    return prefix.length === 0 && errorMessage.value !== '' ? <Permitted {...props} /> : alert;
-  }
+  if (value.value === undefined) return prefix.length === 0 ? null : alert;
   const { entries, hasMore } = value.value;
   const showMore = (): void => {
     entriesMax.value = entries.length + ENTRIES;

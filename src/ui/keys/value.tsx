@@ -4,7 +4,7 @@ import { useSignal } from '@preact/signals';
 import { useEffect, useLayoutEffect, useMemo } from 'preact/hooks';
 import { ActionButton } from '../action-controls.tsx';
 import { showBytes } from '../format.ts';
-import { escapeHidden, textOf } from '../key-text.ts';
+import { decodeText, escapeHidden } from '../key-text.ts';
 import { hasUnsavedEdits } from '../navigation.ts';
 import { DiffView } from './diff-view.tsx';
 import { Draft } from './draft.ts';
@@ -19,8 +19,10 @@ const SHOWN_MAX = 65_536;
 type ValueProps = {
   /** The key's name, whose extension suggests a syntax. */
   readonly name: string;
-  /** The stored value. If it changes, the editor keeps its text; only a new instance drops that. */
+  /** The stored value. If it changes, the editor keeps its text. */
   readonly bytes: Uint8Array;
+  /** If this changes, the stored value replaces the editor's text. The editor keeps its focus. */
+  readonly replacedCount?: number;
   /** Unsaved text that the editor starts with. */
   readonly typed?: string | undefined;
   readonly action: string;
@@ -29,14 +31,14 @@ type ValueProps = {
   readonly onEdit?: (draft: Draft | undefined) => void;
 };
 
-export function Value({ name, bytes, typed, action, onSave, onEdit }: ValueProps) {
+export function Value({ name, bytes, replacedCount, typed, action, onSave, onEdit }: ValueProps) {
   const forms = useMemo(() => formatsOf(bytes), [bytes]);
   const chosen = useSignal(forms[0]!.name);
   const form = forms.find(({ name }) => name === chosen.value) ?? forms[0]!;
   const shown = useMemo(() => form.read(), [form]);
-  const draft = useMemo(() => new Draft(name, textOf(bytes) ?? '', typed), []);
+  const draft = useMemo(() => new Draft(name, decodeText(bytes) ?? '', typed), [replacedCount]);
   useLayoutEffect(() => {
-    draft.stored.value = textOf(bytes) ?? '';
+    draft.stored.value = decodeText(bytes) ?? '';
   }, [bytes]);
   // A new key is named while its editor is open.
   useLayoutEffect(() => {
@@ -52,8 +54,9 @@ export function Value({ name, bytes, typed, action, onSave, onEdit }: ValueProps
       hasUnsavedEdits.value = false;
       onEdit?.(undefined);
     };
-  }, [isChanged]);
-  const isText = form.name === 'Text';
+  }, [isChanged, draft]);
+  // A saved control character makes the value binary, but an edit that went on must stay in view.
+  const isText = form.name === 'Text' || (isChanged && !forms.some(({ name }) => name === 'Text'));
   const isWhole = useSignal(false);
   const isCut = shown.length > SHOWN_MAX && !isWhole.value && !(isText && isChanged);
   return (
@@ -70,7 +73,7 @@ export function Value({ name, bytes, typed, action, onSave, onEdit }: ValueProps
         <p class="quiet">This is the stored value. Your unsaved changes are under Text.</p>
       )}
       {form.name === 'Image' && <Picture bytes={bytes} type={shown} />}
-      {isText && !isCut && <Edit draft={draft} stored={shown} action={action} onSave={onSave} />}
+      {isText && !isCut && <Edit draft={draft} action={action} onSave={onSave} />}
       {(isCut || !isText) && form.name !== 'Image' && (
         <pre>{escapeHidden(isCut ? shown.slice(0, SHOWN_MAX) : shown)}</pre>
       )}
@@ -91,20 +94,20 @@ export function Value({ name, bytes, typed, action, onSave, onEdit }: ValueProps
   );
 }
 
-type EditProps = Pick<ValueProps, 'action' | 'onSave'> & {
-  readonly draft: Draft;
-  readonly stored: string;
-};
+type EditProps = Pick<ValueProps, 'action' | 'onSave'> & { readonly draft: Draft };
 
 /** Renders the editor, the result of the syntax check, and the diff that saving would apply. */
-function Edit({ draft, stored, action, onSave }: EditProps) {
+function Edit({ draft, action, onSave }: EditProps) {
   const { text, syntax } = draft;
   const problem = draft.problem.value;
+  const stored = draft.stored.value;
+  const hasHidden = useMemo(() => escapeHidden(text.value) !== text.value, [draft]);
   const endings = useMemo(() => describeLineEndings(stored), [stored]);
   return (
     <>
       <TextInput
         text={text.value}
+        hasHidden={hasHidden}
         syntax={syntax.value}
         problem={problem}
         onChange={(next) => {

@@ -100,7 +100,7 @@ async function save(name: string): Promise<void> {
     saveFile(await download(onProgress, cancelling.signal), name);
   } catch (cause) {
     if (cancelling.signal.aborted) return;
-    throw new Error(`The download failed. ${(cause as Error).message}`);
+    throw new Error(`The download failed. ${(cause as Error).message}`, { cause });
   } finally {
     progress.value = undefined;
   }

@@ -37,7 +37,7 @@ export function Leases() {
 
 /** Reads a page of the leases that match by ID or by key. A search reads every key name. */
 async function readMatches(search: string, first: number, signal: AbortSignal) {
-  if (search === '') return { ...(await readLeases(signal, first)), warning: '' };
+  if (search === '') return { ...(await readLeases(signal, first)), first, warning: '' };
   const owners = new Set<string>();
   let warning = '';
   try {
@@ -48,10 +48,11 @@ async function readMatches(search: string, first: number, signal: AbortSignal) {
     if (isTransient(cause)) throw cause;
     warning = `The list may lack leases that match only by key. ${(cause as Error).message}`;
   }
+  const id = search.trim().toLowerCase();
   // The command line pads an ID with zeros.
   const isWanted = (ID: string): boolean =>
-    owners.has(ID) || showLease(ID).padStart(16, '0').includes(search.toLowerCase());
-  return { ...(await readLeases(signal, first, isWanted)), warning };
+    owners.has(ID) || (id !== '' && showLease(ID).padStart(16, '0').includes(id));
+  return { ...(await readLeases(signal, first, isWanted)), first, warning };
 }
 
 function List({ search }: { search: string }) {
@@ -78,7 +79,7 @@ function List({ search }: { search: string }) {
           <Row key={lease.ID} lease={lease} search={search} />
         ))}
       </ul>
-      <Pager size={LEASES_PER_PAGE} count={count} />
+      <Pager size={LEASES_PER_PAGE} count={count} first={value.value.first} />
     </>
   );
 }

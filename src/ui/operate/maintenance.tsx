@@ -31,6 +31,7 @@ export function Maintenance({ cluster, isStale }: SectionProps) {
             isDestructive
             label="Compact"
             effect={`History before revision ${showNumber(revision)} will be discarded.`}
+            result="The history was compacted."
             onConfirm={() => callGateway('kv/compaction', { revision })}
           />
         </section>
@@ -63,6 +64,7 @@ function StoreFile({ member }: { member: MemberView }) {
             <ConfirmButton
               label="Defragment"
               effect={`The member keeps serving, and needs ${inUse} of free disk space meanwhile.`}
+              result="The store was defragmented."
               onConfirm={() => sendPut(`defragment?${new URLSearchParams({ at: address })}`)}
             />
           </span>

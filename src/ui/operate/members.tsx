@@ -9,6 +9,13 @@ import { addressOf, type Cluster, displayName, type Member, type SectionProps } 
 import { NewMember } from './new-member.tsx';
 
 const JOINING = 'The new member joins as a learner and becomes a voter once it has caught up';
+const REPLACING = `${JOINING}. This member is then removed permanently.`;
+
+/** Returns a warning if the removal of a member would end this page. */
+function warnIfServing({ ID }: Member, { view }: Cluster): string {
+  const isServing = view.members.some(({ id, memberId }) => id === view.nodeId && memberId === ID);
+  return isServing ? ' It serves this page, so continue at another member afterwards.' : '';
+}
 
 /** Returns true if the member has ever started. It has no name until then. */
 function hasStarted({ name = '' }: Member): boolean {
@@ -50,11 +57,11 @@ export function Members({ cluster }: SectionProps) {
             {member.isDown === true && hasStarted(member) && <span class="badge down">down</span>}
             <PendingChange member={member} members={members} />
             <span class="steps">
-              <MemberActions member={member} leader={leader} voters={voters} />
+              <MemberActions member={member} cluster={cluster} voters={voters} />
               {members.length > 1 && hasStarted(member) && member.isLeaving !== true && (
                 <NewMember
                   label="Replace"
-                  effect={`${JOINING}. This member is then removed permanently.`}
+                  effect={`${REPLACING}${warnIfServing(member, cluster)}`}
                   replaced={member.ID}
                 />
               )}
@@ -114,12 +121,12 @@ function roleOf({ ID, isLearner }: Member, leader: string): string {
 
 type MemberActionsProps = {
   readonly member: Member;
-  readonly leader: string;
+  readonly cluster: Cluster;
   readonly voters: readonly Member[];
 };
 
 /** Renders the actions for a member. */
-function MemberActions({ member, leader, voters }: MemberActionsProps) {
+function MemberActions({ member, cluster, voters }: MemberActionsProps) {
   const { ID, isLearner } = member;
   const left = voters.filter((voter) => voter !== member);
   const loss = isLearner === true ? '' : ` ${describeFaultTolerance(left)}`;
@@ -132,7 +139,7 @@ function MemberActions({ member, leader, voters }: MemberActionsProps) {
           onConfirm={() => callGateway('cluster/member/promote', { ID })}
         />
       )}
-      {isLearner !== true && ID !== leader && member.isDown !== true && (
+      {isLearner !== true && ID !== cluster.leader && member.isDown !== true && (
         <ConfirmButton
           label="Make leader"
           effect="Leadership will be transferred to this member. Writes pause briefly."
@@ -143,7 +150,7 @@ function MemberActions({ member, leader, voters }: MemberActionsProps) {
         <ConfirmButton
           isDestructive
           label="Remove"
-          effect={`The member will stop and cannot rejoin.${loss}`}
+          effect={`The member will stop and cannot rejoin.${warnIfServing(member, cluster)}${loss}`}
           onConfirm={() => callGateway('cluster/member/remove', { ID })}
         />
       )}

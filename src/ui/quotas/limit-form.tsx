@@ -5,6 +5,7 @@ import { useLayoutEffect, useRef } from 'preact/hooks';
 import type { LimitsView } from '../../../include/dashboard.ts';
 import { ActionForm } from '../action-controls.tsx';
 import { getJson, sendPut, toBase64, UNTIL_DONE } from '../api-client.ts';
+import { FIELD_LABELS } from '../field-labels.ts';
 import { readKey } from '../key-text.ts';
 
 /** What the form sets: a `quota`, or a limit for a `user` or `prefix`, and for which one. */
@@ -13,17 +14,8 @@ export type Draft = { readonly kind: string; readonly target?: string };
 /** A limit's levels and mode, by the name of their parameter. */
 type Levels = Readonly<Record<string, string | number | boolean>>;
 
-const QUOTA_LEVELS = {
-  softKeys: 'Soft keys',
-  hardKeys: 'Hard keys',
-  softBytes: 'Soft bytes',
-  hardBytes: 'Hard bytes',
-};
-const RATE_LEVELS = {
-  requestsPerSecond: 'Requests per second',
-  bytesPerSecond: 'Bytes per second',
-  watchesMax: 'Open watches',
-};
+const QUOTA_LEVELS = ['softKeys', 'hardKeys', 'softBytes', 'hardBytes'] as const;
+const RATE_LEVELS = ['requestsPerSecond', 'bytesPerSecond', 'watchesMax'] as const;
 
 type LimitFormProps = {
   readonly draft: Draft;
@@ -38,7 +30,7 @@ function levelsOf({ quotas, rateLimits }: LimitsView, kind: string, typed: strin
     kind === 'quota'
       ? quotas.find(({ prefix }) => prefix === target)
       : rateLimits.find((limit) => limit.scope === kind && limit.target === target);
-  const names = [...Object.keys(kind === 'quota' ? QUOTA_LEVELS : RATE_LEVELS), 'isLogOnly'];
+  const names = [...(kind === 'quota' ? QUOTA_LEVELS : RATE_LEVELS), 'isLogOnly'];
   return Object.fromEntries(names.flatMap((name) => (found?.[name] ? [[name, found[name]]] : [])));
 }
 
@@ -78,9 +70,9 @@ export function LimitForm({ draft: { kind, target: given }, view, onClose }: Lim
           }}
         />
       </label>
-      {Object.entries(kind === 'quota' ? QUOTA_LEVELS : RATE_LEVELS).map(([name, label]) => (
+      {(kind === 'quota' ? QUOTA_LEVELS : RATE_LEVELS).map((name) => (
         <label key={name}>
-          {label}
+          {FIELD_LABELS[name]}
           <input
             name={name}
             placeholder={/bytes/i.test(name) ? 'None, or 10MiB' : 'None, or 10k'}

@@ -14,5 +14,11 @@ export function nameOf(base64: string): string {
 
 export function PrefixName({ base64 }: { base64: string }) {
   const name = nameOf(base64);
-  return name === '' ? <em>All keys</em> : <code title={name}>{truncate(name, LENGTH_MAX)}</code>;
+  return name === '' ? (
+    <em>All keys</em>
+  ) : (
+    <code class="prefix" title={name}>
+      {truncate(name, LENGTH_MAX)}
+    </code>
+  );
 }

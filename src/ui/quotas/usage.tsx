@@ -5,6 +5,7 @@ import { useEffect, useRef } from 'preact/hooks';
 import type { UsageView } from '../../../include/dashboard.ts';
 import { fromBase64, readStream, toBase64 } from '../api-client.ts';
 import { ErrorAlert } from '../error-alert.tsx';
+import { FIELD_LABELS } from '../field-labels.ts';
 import { showBytes, showCount, showNumber } from '../format.ts';
 import { HeadedTable } from '../headed-table.tsx';
 import { readKey } from '../key-text.ts';
@@ -49,7 +50,7 @@ export function Usage() {
           Keys under <input name="prefix" placeholder="All keys" />
         </label>
         <label>
-          Levels <input name="depth" defaultValue="3" required />
+          {FIELD_LABELS.depth} <input name="depth" defaultValue="3" required />
         </label>
         <label>
           Sort by

@@ -73,6 +73,7 @@ async function readPage(name: string, search: string, first: number, signal: Abo
   const all = [...groups.values()].filter((row) => row.some(isMatch));
   const rows = all.slice(first, first + PAGE);
   return {
+    first,
     rows,
     count: all.length,
     hasMore,
@@ -97,7 +98,7 @@ function Registry({ name, search }: { name: string; search: string }) {
         {hasMore && `Only the first ${showNumber(INSTANCES_MAX)} instances were read.`}
       </p>
       {count > 0 && <Table rows={rows} leases={leases} />}
-      <Pager size={PAGE} count={count} />
+      <Pager size={PAGE} count={count} first={page.value.value.first} />
       <p class="quiet">
         {count === 0 ? (
           <>
