@@ -7,6 +7,7 @@ import {
   chromium,
   type Page,
   type Request,
+  type Route,
 } from 'playwright-core';
 import type { Test } from 'tap';
 import { findProgram, needsAll, type SkipOptions } from './requirements.ts';
@@ -52,6 +53,13 @@ export async function blockWebSockets(page: Page): Promise<() => Promise<unknown
     constructor() { super('/missing'); }
   })`);
   return () => page.evaluate('void (WebSocket = Object.getPrototypeOf(WebSocket))');
+}
+
+/** Holds the page's next request to a URL. `held` resolves once there is one. */
+export async function hold(page: Page, url: string | RegExp): Promise<{ held: Promise<Route> }> {
+  const { promise, resolve } = Promise.withResolvers<Route>();
+  await page.route(url, resolve, { times: 1 });
+  return { held: promise };
 }
 
 /** Counts a page's open requests and WebSockets, now and at most. */

@@ -6,6 +6,7 @@ import type { Route } from 'playwright-core';
 import t from 'tap';
 import {
   blockWebSockets,
+  hold,
   needsBrowser,
   openBrowser,
   openPage,
@@ -298,6 +299,23 @@ t.test('the page copes with slow and failing responses', needsBrowser(), async (
     t.strictSame(others, []);
     const other = { id, title: 'Other', options: ['Yes', 'No'] };
     t.equal((await ask(`${url}/sessions`, 'POST', other)).status, 409);
+  });
+
+  await t.test('the page says that it waits for a poll or a vote', async (t) => {
+    const id = await create('Waiting');
+    const page = await openPage(t, browser, url);
+    const waiting = page.getByText('Waiting for the server…');
+    for (const [path, control] of [
+      [`**/sessions/${id}`, page.getByRole('link', { name: 'Waiting' })],
+      ['**/votes', page.getByRole('button', { name: 'Tea' })],
+    ] as const) {
+      const { held } = await hold(page, path);
+      await control.click();
+      const route = await held;
+      t.ok(await waiting.isVisible());
+      await route.continue();
+      await waiting.waitFor({ state: 'hidden' });
+    }
   });
 
   await t.test('an error goes away when the vote is counted', async (t) => {

@@ -1,9 +1,9 @@
 /** An action runs once, on what the user saw, and its result appears beside it. */
 
 import { statSync } from 'node:fs';
-import type { Page, Route } from 'playwright-core';
+import type { Page } from 'playwright-core';
 import t, { type Test } from 'tap';
-import { needsBrowser, openBrowser, openPage } from '../../support/browser.ts';
+import { hold, needsBrowser, openBrowser, openPage } from '../../support/browser.ts';
 import { startGateways } from '../../support/conformance/servers.ts';
 import { skipFile } from '../../support/requirements.ts';
 import { button, confirm } from '../../support/ui/controls.ts';
@@ -16,13 +16,6 @@ const client = cluster.client();
 const browser = await openBrowser(t);
 const address = `http://${clientEndpoints[0]}/ui/`;
 const open = (t: Test, place: string): Promise<Page> => openPage(t, browser, address + place);
-
-/** Holds the page's next request to a URL. `held` resolves once there is one. */
-async function hold(page: Page, url: string): Promise<{ readonly held: Promise<Route> }> {
-  const { promise, resolve } = Promise.withResolvers<Route>();
-  await page.route(url, resolve, { times: 1 });
-  return { held: promise };
-}
 
 await t.test('a download shows its progress, and continues on another page', async (t) => {
   await Promise.all([1, 2, 3, 4].map((key) => client.put(`big/${key}`, 'x'.repeat(500_000))));
@@ -96,6 +89,83 @@ await t.test('a form for a prefix that has levels shows and keeps them', async (
     quotas: [{ softKeys: 50, hardKeys: 80, hardBytes: 9_000 }],
     rateLimits: [{ requestsPerSecond: 100, watchesMax: 7 }],
   });
+});
+
+await t.test("a long prefix leaves a quota's buttons and confirmation in view", async (t) => {
+  const levels = { softKeys: 5e6, hardKeys: 1e7, softBytes: 5e8, hardBytes: 1e9 };
+  await client.setQuota('long/'.repeat(20), levels);
+  const page = await open(t, '#quotas');
+  const row = page.getByRole('row', { name: 'long/long/' });
+  const isInView = () =>
+    row.evaluate((element) => element.getBoundingClientRect().width <= innerWidth);
+  t.ok(await isInView());
+  await button(row, 'Delete').click();
+  await button(row, 'Cancel').waitFor();
+  t.ok(await isInView());
+});
+
+await t.test('an error names a field by its label', async (t) => {
+  const page = await open(t, '#quotas?prefix=labels/');
+  for (const text of ['-5', 'many']) {
+    await page.getByLabel('Hard keys').fill(text);
+    await button(page, 'Save').click();
+    t.match(await page.getByRole('alert').getByText(text).innerText(), /^Hard keys /);
+  }
+  await page.goto(`${address}#clients?limit=0`);
+  t.match(await page.getByRole('alert').getByText('but is 0').innerText(), /^Rows must be/);
+});
+
+await t.test('the events of quotas and rate limits name their prefix', async (t) => {
+  await client.setQuota('full/', { hardKeys: 1 });
+  await client.setRateLimit({ prefix: 'fast/' }, { requestsPerSecond: 1, isLogOnly: true });
+  await client.put('full/a', '');
+  await Promise.all(Array.from({ length: 20 }, () => client.put('fast/a', '')));
+  for (const event of ['quota is full', 'rate limit exceeded']) await cluster.node(0).logged(event);
+  const events = await (await open(t, '')).locator('.times').innerText();
+  t.match(events, 'quota is full for the prefix “full/”');
+  t.match(events, 'rate limit exceeded for the prefix “fast/”');
+});
+
+await t.test('a client is blocked by name, also after its row has gone', async (t) => {
+  const page = await open(t, '#clients');
+  const list = (name: string) => page.getByRole('region', { name });
+  await client.put('burst', '');
+  await list('By address').getByRole('button', { name: 'Block' }).click();
+  await page.route('**/callers?*', async (route) => {
+    const response = await route.fetch();
+    await route.fulfill({ json: { ...(await response.json()), addresses: [] } });
+  });
+  await list('By address').getByText('None.').waitFor();
+  t.equal(await page.getByLabel('User or address').inputValue(), '127.0.0.1');
+
+  await page.getByLabel('Block by').selectOption('user');
+  await page.getByLabel('User or address').fill('batch');
+  await button(page, 'Block').click();
+  await list('Blocks').getByText('batch').waitFor();
+  await page.unrouteAll({ behavior: 'wait' });
+});
+
+await t.test('Compact reports its result', async (t) => {
+  const page = await open(t, '#operate/maintenance');
+  await confirm(page, 'Compact');
+  await page.getByText('The history was compacted.').waitFor();
+  await t.rejects(client.get('a', { revision: 1 }), { message: /compacted/ });
+});
+
+await t.test("a search finds a lease's ID with spaces around it", async (t) => {
+  const id = (await client.grantLease(600)).id.toString(16);
+  const page = await open(t, `#operate/leases?search=%20${id}%20`);
+  t.match(await page.getByText(/^No lease|s left$/).innerText(), 's left');
+});
+
+await t.test("a new user's password is typed twice", async (t) => {
+  const page = await open(t, '#users');
+  for (const [field, text] of Object.entries({ name: 'ann', password: 'new', repeat: 'nwe' })) {
+    await page.getByLabel(`Add user: ${field}`).fill(text);
+  }
+  await button(page, 'Add user').click();
+  await page.getByText('The two passwords differ.').waitFor();
+  await t.rejects(client.deleteUser('ann'), { message: /not found/ });
 });
 
 await t.test('Save writes once, however it is pressed twice', async (t) => {

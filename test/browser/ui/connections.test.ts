@@ -215,12 +215,24 @@ await t.test('without a quorum', async (t) => {
     t.equal(await error.innerText(), 'The cluster did not respond in time.');
   });
 
-  await t.test('a refused download is explained in a sentence', async (t) => {
+  await t.test('a refused download is explained, until the quorum is back', async (t) => {
     const page = await openPage(t, browser, `${address}#operate/backups`);
     await button(page, 'Download a backup').click();
-    t.match(
-      await page.locator('.card').getByRole('alert').innerText(),
-      /^[^{}]* cannot confirm that its data is current[^{}]*$/,
-    );
+    const error = page.locator('.card').getByRole('alert');
+    t.match(await error.innerText(), /^[^{}]* cannot confirm that its data is current[^{}]*$/);
+    t.notMatch(await error.innerText(), 'library');
+    await cluster.start(1);
+    await error.waitFor({ state: 'detached' });
+  });
+
+  await t.test('the pager describes the rows that are shown', async (t) => {
+    await Promise.all(Array.from({ length: 10 }, () => cluster.client([0, 1]).grantLease(600)));
+    const page = await openPage(t, browser, `${address}#operate/leases`);
+    await page.getByText('1 to 50 of 60').waitFor();
+    await cluster.kill(1);
+    await button(page, 'Next').click();
+    await page.getByText('The data shown is from').first().waitFor();
+    t.equal(await page.getByRole('listitem').count(), 50);
+    t.equal(await page.locator('.pager span').innerText(), '1 to 50 of 60 (waiting for page 2)');
   });
 });

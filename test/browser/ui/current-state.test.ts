@@ -160,26 +160,67 @@ await t.test('three members', async (t) => {
   const open = (t: Test, place: string): Promise<Page> =>
     openPage(t, browser, `http://${clientEndpoints[other]}/ui/${place}`);
 
-  await t.test('the events name a paused member, and not those that it missed', async (t) => {
-    const paused = cluster.node(follower);
-    const about = (event: string, peer: number) => (line) =>
-      line.event === event && line.peer === peer;
-    paused.kill('SIGSTOP');
+  const about = (event: string, peer: number) => (line) =>
+    line.event === event && line.peer === peer;
+
+  /** Pauses members until the others have missed them, and waits until all are connected again. */
+  const pause = async (...paused: number[]): Promise<void> => {
+    const ids = [0, 1, 2];
+    const froms = ids.map((id) => cluster.node(id).lines.length);
+    const logged = (id: number, event: string, peer: number) =>
+      cluster.node(id).waitFor(about(event, peer), froms[id]);
+    for (const id of paused) cluster.node(id).kill('SIGSTOP');
     // At `peer offline`, the others may not yet have closed the connections that it had dialled.
-    const isMissed = about('peer cannot be reached', follower);
-    for (const id of [leader, other]) await cluster.node(id).waitFor(isMissed);
-    paused.kill('SIGCONT');
-    for (const id of [leader, other]) await paused.waitFor(about('peer offline', id));
+    const running = ids.filter((id) => !paused.includes(id));
+    const pairs = running.flatMap((id) => paused.map((peer) => [id, peer]));
+    for (const [id, peer] of pairs) await logged(id, 'peer cannot be reached', peer);
+    for (const id of paused) cluster.node(id).kill('SIGCONT');
+    for (const [id, peer] of pairs) {
+      await logged(id, 'peer online', peer);
+      await logged(peer, 'peer online', id);
+    }
+  };
+
+  /** Returns the events about members that went offline or came back, newest first. */
+  const readOutages = async (t: Test): Promise<string[]> => {
+    await cluster.leader();
     const page = await open(t, '');
-    await page.getByText('The cluster is healthy.').waitFor();
-    await page.getByText(`node-${follower} is back online.`).waitFor();
+    await page.locator('.times').waitFor();
     await page
       .getByRole('button', { name: /^Show all/ })
       .or(page.locator('.times'))
       .last()
       .click();
     const events = await page.locator('.times').innerText();
-    t.strictSame(events.match(/node-\d went offline/g), [`node-${follower} went offline`]);
+    return events.match(/node-\d (went offline|is back online)/g) ?? [];
+  };
+  const outageOf = (id: number) => [`node-${id} is back online`, `node-${id} went offline`];
+
+  await t.test('the events name a paused member, and not those that it missed', async (t) => {
+    await pause(follower);
+    t.strictSame(await readOutages(t), outageOf(follower));
+  });
+
+  await t.test('the events do not blame the one member that was not paused', async (t) => {
+    await pause(follower, leader);
+    const expected = [follower, follower, leader].flatMap(outageOf);
+    t.strictSame((await readOutages(t)).sort(), expected.sort());
+  });
+
+  await t.test('the events of a restart bring no other member back online', async (t) => {
+    const before = await readOutages(t);
+    // Events that are only seconds apart are merged.
+    const page = await open(t, '');
+    for (let count = 0; count < 2; count += 1) await page.waitForRequest('**/ui/log');
+    await cluster.stop(other);
+    const restarted = await cluster.start(other);
+    await restarted.logged('gateway started');
+    for (const id of [leader, follower]) {
+      await restarted.waitFor(about('peer online', id));
+      const offline = cluster.node(id).lines.findLastIndex(about('peer offline', other));
+      await cluster.node(id).waitFor(about('peer online', other), offline);
+    }
+    t.strictSame(await readOutages(t), [...outageOf(other), ...before]);
   });
 
   await t.test('a pending replacement names both members', async (t) => {

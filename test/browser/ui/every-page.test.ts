@@ -7,6 +7,7 @@ import type { ClusterView } from '../../../include/dashboard.ts';
 import { registerService } from '../../../src/client/recipes/services.ts';
 import { needsBrowser, openBrowser, openPage } from '../../support/browser.ts';
 import { startGateways } from '../../support/conformance/servers.ts';
+import { button } from '../../support/ui/controls.ts';
 
 t.setTimeout(420_000);
 
@@ -89,16 +90,12 @@ t.test('every page of the web UI works in a browser', needsBrowser(), async (t) 
     const page = await openPage(t, browser, `${address}clients`);
     const list = (name: string) => page.getByRole('region', { name });
     await list('By prefix').getByText('<b>\\xe2\\x80\\xae/').waitFor();
-    const block = list('By address').getByRole('button', { name: 'Block' });
-    await block.click();
-    await page.getByText('Rejects 127.0.0.1 for 10m.').waitFor();
-    await page.getByLabel('Duration of a new block').fill('soon');
-    await block.click();
+    await button(list('By address'), 'Block…').click();
+    await page.getByLabel('Duration').fill('soon');
+    await button(page, 'Block').click();
     await page.getByText('Cannot block for "soon": expected a duration').waitFor();
-    await page.getByLabel('Duration of a new block').fill('1d');
-    await block.click();
-    await page.getByText('Rejects 127.0.0.1 for 1d.').waitFor();
-    await block.click();
+    await page.getByLabel('Duration').fill('1d');
+    await button(page, 'Block').click();
     await list('Blocks').getByText('127.0.0.1').waitFor();
     await t.rejects(client.get('a'), /has blocked the address/);
     await page.getByRole('button', { name: 'Unblock' }).click();

@@ -1,12 +1,14 @@
 /** The web UI never shows health that it does not know, in a real browser. */
 
 import { execFileSync } from 'node:child_process';
+import { globSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { blockWebSockets, needsBrowser, openBrowser, openPage } from '../../support/browser.ts';
 import { Cleanup } from '../../support/chaos/cleanup.ts';
 import { probeMachine } from '../../support/chaos/machine.ts';
 import { SmallDisk } from '../../support/chaos/small-disk.ts';
+import { runCommand } from '../../support/cluster/processes.ts';
 import { startGateways } from '../../support/conformance/servers.ts';
 import { needsAll, skipFile } from '../../support/requirements.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
@@ -50,6 +52,21 @@ await t.test('three members', async (t) => {
     await page.route('**/ui/cluster', () => {});
     await page.getByText(/^Waiting for the node\. The data shown is from/).waitFor(SOON);
     await page.getByRole('heading', { name: 'Cluster status is unknown.' }).waitFor(SOON);
+  });
+
+  await t.test('the removal of the member that serves the page has a warning', async (t) => {
+    const page = await openPage(t, browser, `${address}#operate`);
+    const effectOf = async (name: string, action: string): Promise<string> => {
+      const row = page.getByRole('listitem').filter({ hasText: name });
+      await button(row, action).click();
+      const effect = await row.locator('.considered').innerText();
+      await button(row, 'Cancel').click();
+      return effect;
+    };
+    for (const action of ['Remove', 'Replace']) {
+      t.match(await effectOf('node-0', action), 'It serves this page');
+      t.notMatch(await effectOf('node-1', action), 'It serves this page');
+    }
   });
 
   await t.test('a member that is down keeps its alarm, and is marked', async (t) => {
@@ -136,6 +153,21 @@ await t.test('Backups shows an outage, not an old error or an old age', async (t
   await page.getByText(UNREACHABLE).waitFor();
   t.equal(await page.getByRole('alert').count(), 1);
   t.notMatch(await page.locator('main').innerText(), /Last good backup|is running/);
+});
+
+await t.test('a truncated snapshot is reported, and replaced before all is well', async (t) => {
+  const target = temporaryDirectory(t);
+  const flags = ['--backup-target', target, '--backup-interval', '1s'];
+  const { cluster, clientEndpoints } = await startGateways(t, 1, flags);
+  const node = cluster.node(0);
+  await node.logged('backup snapshot stored');
+  const from = node.lines.length;
+  truncateSync(globSync(join(target, '*/snapshots/*.gz'))[0], 30);
+  const page = await openPage(t, browser, `http://${clientEndpoints[0]}/ui/`);
+  await page.locator('.times').getByText('or truncated').waitFor();
+  await node.waitFor(({ event }) => event === 'backup snapshot stored', from);
+  await page.getByText('Continuous backup is running.').waitFor();
+  t.match(await runCommand(['backup', 'verify', target]), { code: 0 });
 });
 
 const needsMounts = needsAll({ 'permission to mount a tmpfs': probeMachine().hasMounts });

@@ -33,7 +33,8 @@ t.test('users and roles created in the web UI can log in', needsBrowser(), async
     ['ann', 'app'],
   ] as const) {
     await page.getByLabel('Add user: name').fill(name);
-    await page.getByLabel('Add user: password').fill(`${name}'s`);
+    for (const field of await page.getByPlaceholder('password').all())
+      await field.fill(`${name}'s`);
     await page.getByRole('button', { name: 'Add user' }).click();
     await page.getByLabel(`Grant ${name} a role`).selectOption(role);
     await page

@@ -3,7 +3,7 @@
 import type { Page } from 'playwright-core';
 import t, { type Test } from 'tap';
 import { createLock } from '../../../../src/client/recipes/lock.ts';
-import { needsBrowser, openBrowser, openPage } from '../../../support/browser.ts';
+import { hold, needsBrowser, openBrowser, openPage } from '../../../support/browser.ts';
 import { startGateways } from '../../../support/conformance/servers.ts';
 import { until } from '../../../support/wait.ts';
 
@@ -308,6 +308,147 @@ t.test('the key browser reads and edits keys', needsBrowser(), async (t) => {
     await button('Delete').click();
     await page.getByRole('alert').filter({ hasText: /\S/ }).waitFor();
     t.equal(await value.inputValue(), 'mine', 'also after a rejected deletion');
+  });
+
+  const openAt = (t: Test, query: string): Promise<Page> =>
+    openPage(t, browser, `http://${clientEndpoints[0]}/ui/#keys?${query}`);
+  const unsavedOf = (page: Page) => page.getByRole('heading', { name: 'Unsaved changes' });
+
+  await t.test('a save whose response is lost is recognized as saved', async (t) => {
+    await client.put('lost', '');
+    const page = await openAt(t, 'key=lost');
+    const send = async (text: string) => {
+      await page.getByLabel('Value').fill(text);
+      const { held } = await hold(page, '**/kv/txn');
+      await buttonsOf(page)('Save').click();
+      return held;
+    };
+    const first = await send('first');
+    await first.fetch();
+    await page.getByText('version 2').waitFor();
+    await first.abort();
+    await buttonsOf(page)('Save').and(page.locator('[aria-disabled=false]')).waitFor();
+    t.equal(await page.getByRole('alert').or(unsavedOf(page)).count(), 0);
+
+    // This one takes effect after it has failed.
+    await (await send('second')).abort();
+    await page.getByText('The change may still take effect.').waitFor();
+    await client.put('lost', 'second');
+    await page.getByText('version 3').waitFor();
+    t.notMatch(await page.locator('article').innerText(), /Another client|Unsaved|take effect/);
+  });
+
+  /** Presses Create, and returns its request, which has not been sent yet. */
+  const beginCreation = async (page: Page, key: string) => {
+    await page.getByLabel('Key', { exact: true }).fill(key);
+    await page.getByLabel('Value').fill('created');
+    const { held } = await hold(page, '**/kv/txn');
+    await buttonsOf(page)('Create').click();
+    return held;
+  };
+
+  await t.test('a Create that times out and later succeeds opens its key', async (t) => {
+    const page = await openAt(t, 'new=');
+    const json = { code: 14, message: 'etcdserver: request timed out' };
+    await (await beginCreation(page, 'slow')).fulfill({ status: 503, json });
+    await page.getByText('The change may still take effect.').waitFor();
+    await client.put('slow', 'created');
+    await page.getByText('version 1').waitFor();
+    t.equal(await page.getByRole('alert').or(unsavedOf(page)).count(), 0);
+  });
+
+  await t.test('a Create that answers late leaves the draft of another key alone', async (t) => {
+    await client.put('other', '');
+    const page = await openAt(t, 'new=');
+    const route = await beginCreation(page, 'late');
+    page.removeAllListeners('dialog').once('dialog', (dialog) => dialog.accept());
+    await buttonsOf(page)('other').click();
+    await page.getByText('version 1').waitFor();
+    await page.getByLabel('Value').fill('draft');
+    const isDone = (request) => request === route.request();
+    await Promise.all([page.waitForEvent('requestfinished', isDone), route.continue()]);
+    await buttonsOf(page)('late').waitFor();
+    t.equal(await page.getByLabel('Value').inputValue(), 'draft');
+    t.match(page.url(), /key=other$/);
+  });
+
+  await t.test('text with a control character counts as saved', async (t) => {
+    await client.put('escape', '');
+    const page = await openAt(t, 'key=escape');
+    await page.getByLabel('Value').fill('\x1b[1m');
+    await buttonsOf(page)('Save').click();
+    await page.getByText('00000000  1b 5b 31 6d').waitFor();
+    t.notMatch(await page.locator('article').innerText(), /unsaved/i);
+  });
+
+  await t.test("another client's write closes the confirmation of Delete", async (t) => {
+    await client.put('armed', 'seen');
+    const page = await openAt(t, 'key=armed');
+    await buttonsOf(page)('Delete').click();
+    await page.locator('.considered').waitFor();
+    await client.put('armed', 'unseen');
+    await page.getByText('version 2').waitFor();
+    t.equal(await page.locator('.considered').count(), 0);
+  });
+
+  await t.test('Recreate says that a leased key becomes permanent', async (t) => {
+    const { id: lease } = await client.grantLease(3_600);
+    await client.put('expired', '', { lease });
+    const page = await openAt(t, 'key=expired');
+    await page.getByText('attached to lease').waitFor();
+    await client.revokeLease(lease);
+    await buttonsOf(page)('Recreate').waitFor();
+    t.match(await page.locator('article').innerText(), 'it has no lease and never expires');
+  });
+
+  await t.test("another client's write leaves the focus in the editor", async (t) => {
+    for (const key of ['focused', 'focused.yaml']) {
+      await client.put(key, 'old');
+      const page = await openAt(t, `key=${key}`);
+      await page.getByLabel('Value').click();
+      await client.put(key, 'new');
+      await page.getByText('version 2').waitFor();
+      await page.keyboard.press('End');
+      await page.keyboard.type('er');
+      await buttonsOf(page)('Save').click();
+      await page.getByText('version 3').waitFor();
+      t.equal(String((await client.get(key))?.value), 'newer', key);
+    }
+  });
+
+  await t.test('a conflict on a v2 key shows the other value, and can be resolved', async (t) => {
+    const place = `http://${clientEndpoints[0]}/v2/keys/contested`;
+    const putV2 = (value) => fetch(place, { method: 'PUT', body: new URLSearchParams({ value }) });
+    await putV2('old');
+    const page = await openAt(t, 'v2=/contested');
+    const button = buttonsOf(page);
+    const collide = async (theirs: string): Promise<void> => {
+      await page.getByLabel('Value').fill('mine');
+      await putV2(theirs);
+      await button('Save').click();
+      await page.getByText('Conflict: another client wrote the key.').waitFor();
+      await page.locator('.notice').getByText(`+ ${theirs}`).waitFor();
+    };
+    await collide('theirs');
+    await button('Discard my changes').click();
+    await unsavedOf(page).waitFor({ state: 'detached' });
+    t.equal(await page.getByLabel('Value').inputValue(), 'theirs');
+    await collide('again');
+    await button('Overwrite with my changes').click();
+    await unsavedOf(page).waitFor({ state: 'detached' });
+    t.equal((await (await fetch(place)).json()).node.value, 'mine');
+  });
+
+  await t.test("a search finds a key's full name inside its folder", async (t) => {
+    for (const name of ['alpha', 'beta', 'teams']) await client.put(`teams/${name}`, '');
+    for (const [search, name] of [
+      ['teams/beta', 'beta'],
+      ['team', 'teams'],
+    ]) {
+      const page = await openAt(t, `prefix=teams/&search=${search}`);
+      await page.getByText('matching key').waitFor();
+      t.strictSame(await page.getByRole('rowheader').allInnerTexts(), [name]);
+    }
   });
 
   await t.test('a narrow window shows one folder at a time', async (t) => {

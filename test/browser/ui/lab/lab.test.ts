@@ -94,6 +94,14 @@ t.test('the laboratory runs the simulator in a browser', needsBrowser(), async (
     }
   });
 
+  await t.test('the page says that it simulates while a link opens', async (t) => {
+    const page = await open(t, 'members=3&seed=1&at=100');
+    await page.getByText('step 100, run').waitFor();
+    await page.evaluate("location.hash = 'members=3&seed=1&at=900000'");
+    await page.getByText(/^Simulating… \d+ %$/).waitFor();
+    t.equal(await page.getByText('step 100, run').count(), 0);
+  });
+
   await t.test('the link follows the playback', async (t) => {
     const page = await open(t, 'members=3&seed=1&at=1000');
     await page.getByRole('button', { name: 'Play' }).click();

@@ -4,7 +4,7 @@ import type { Locator } from 'playwright-core';
 import t from 'tap';
 import { needsBrowser, openBrowser, openPage } from '../../../support/browser.ts';
 import { skipFile } from '../../../support/requirements.ts';
-import { button } from '../../../support/ui/controls.ts';
+import { button, show } from '../../../support/ui/controls.ts';
 import { startDevelopment } from '../../../support/ui/development.ts';
 
 skipFile(needsBrowser());
@@ -32,6 +32,59 @@ await t.test('a write to the leader keeps to keys of its own', async (t) => {
     .first()
     .waitFor();
   t.equal(String((await client.get('config'))?.value), 'mine');
+});
+
+await t.test('a click anywhere along a cut link reconnects it', async (t) => {
+  const page = await openPage(t, browser, `${place}/ui/#raft`);
+  const link = (action: string) => button(page, `${action} the link between node-1 and node-2`);
+  await link('Disconnect').press('Enter');
+  const hits = await link('Reconnect').evaluate((element) => {
+    element.scrollIntoView({ block: 'center' });
+    const { x, y, width, height } = element.getBoundingClientRect();
+    const offsets = Array.from({ length: 30 }, (_, offset) => offset);
+    return offsets.map((offset) =>
+      element.contains(document.elementFromPoint(x + width / 2 + offset, y + height / 2)),
+    );
+  });
+  t.strictSame(hits, Array(30).fill(true));
+  await link('Reconnect').press('Enter');
+  await link('Disconnect').waitFor({ state: 'attached' });
+});
+
+await t.test('a view that has stopped arriving is not shown as live', async (t) => {
+  const page = await openPage(t, browser, `${place}/ui/#raft`);
+  await page.getByText('Showing the live state.').waitFor();
+  await show(page, 'Users');
+  await page.getByText('Authentication is disabled.').waitFor();
+  await page.evaluate(`void (WebSocket = class extends WebSocket {
+    set onmessage(_) {}
+  })`);
+  await show(page, 'Raft');
+  await page.getByText(/^Showing the/).waitFor();
+  t.match(await page.locator('main').innerText(), /leader is unknown.*last known state/s);
+});
+
+await t.test('the page follows the others while its own node is down', async (t) => {
+  const page = await openPage(t, browser, `${place}/ui/#raft`);
+  const member = (id: number, state = '') =>
+    page.getByRole('button', { name: `node-${id}: ${state}` });
+  const inject = async (id: number, action: string): Promise<void> => {
+    await member(id).press('Enter');
+    await button(page.locator('.faults').filter({ hasText: `node-${id}` }), action).press('Enter');
+  };
+  await inject(0, 'Kill');
+  await member(0, 'offline').waitFor();
+  await show(page, 'Users');
+  await member(0).waitFor({ state: 'detached' });
+  const { nodeId: leader } = await cluster.leader([1, 2]);
+  await show(page, 'Raft');
+  await inject(leader, 'Kill');
+  await member(leader, 'offline').waitFor();
+  await page.reload();
+  await page.getByRole('heading', { name: 'No leader.' }).waitFor();
+  t.ok(await page.getByText('Showing the live state.').isVisible());
+  for (const id of [0, leader]) await inject(id, 'Restart');
+  await cluster.leader();
 });
 
 await t.test('a double click on Kill does not restart the member', async (t) => {
