@@ -73,6 +73,9 @@ export type RangeResponse = {
 /** Error messages which mean that a login is required. */
 const LOGIN_REQUIRED = /user name is empty|invalid auth token|revision of auth store is old/;
 
+/** The error of a snapshot during an outage. Its code says that a client must not retry at once. */
+const NOT_CURRENT = /cannot confirm that its data is current/;
+
 /** Calls a JSON gateway method that only reads, such as `kv/range`. @throws ApiError */
 export function readGateway<Result>(
   path: string,
@@ -197,6 +200,7 @@ function currentLogin(): string {
 
 /** Returns the error for a rejection, and locks the page if `login` is current and has ended. */
 export function errorOf(code: number, reason: string, login: string, isChange = false): ApiError {
+  if (NOT_CURRENT.test(reason)) return new ApiError(UNAVAILABLE, reason);
   if (!LOGIN_REQUIRED.test(reason)) return new ApiError(code, reason, isChange);
   if (login === readLogin()) isLoginRequired.value = true;
   return new ApiError(UNAUTHENTICATED, 'you are not logged in');

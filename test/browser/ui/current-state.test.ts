@@ -11,7 +11,7 @@ import { freePorts } from '../../support/free-ports.ts';
 import { addUser, grant } from '../../support/node/admit/auth-fixture.ts';
 import { skipFile } from '../../support/requirements.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
-import { button, confirm } from '../../support/ui/controls.ts';
+import { button, confirm, show } from '../../support/ui/controls.ts';
 
 skipFile(needsBrowser());
 t.setTimeout(420_000);
@@ -163,12 +163,16 @@ await t.test('three members', async (t) => {
   const about = (event: string, peer: number) => (line) =>
     line.event === event && line.peer === peer;
 
+  /** When the last pause began. A busy machine may have caused real outages before that. */
+  let pausedMs = 0;
+
   /** Pauses members until the others have missed them, and waits until all are connected again. */
   const pause = async (...paused: number[]): Promise<void> => {
     const ids = [0, 1, 2];
     const froms = ids.map((id) => cluster.node(id).lines.length);
     const logged = (id: number, event: string, peer: number) =>
       cluster.node(id).waitFor(about(event, peer), froms[id]);
+    pausedMs = Date.now();
     for (const id of paused) cluster.node(id).kill('SIGSTOP');
     // At `peer offline`, the others may not yet have closed the connections that it had dialled.
     const running = ids.filter((id) => !paused.includes(id));
@@ -181,10 +185,16 @@ await t.test('three members', async (t) => {
     }
   };
 
-  /** Returns the events about members that went offline or came back, newest first. */
+  /** Returns the events about members that went offline or came back since, newest first. */
   const readOutages = async (t: Test): Promise<string[]> => {
     await cluster.leader();
-    const page = await open(t, '');
+    const page = await open(t, '#quotas');
+    await page.route('**/ui/log', async (route) => {
+      const logs = await (await route.fetch()).json();
+      for (const log of logs) log.events = log.events.filter(({ atMs }) => atMs >= pausedMs);
+      await route.fulfill({ json: logs });
+    });
+    await show(page, 'Overview');
     await page.locator('.times').waitFor();
     await page
       .getByRole('button', { name: /^Show all/ })
@@ -192,6 +202,7 @@ await t.test('three members', async (t) => {
       .last()
       .click();
     const events = await page.locator('.times').innerText();
+    await page.unrouteAll({ behavior: 'wait' });
     return events.match(/node-\d (went offline|is back online)/g) ?? [];
   };
   const outageOf = (id: number) => [`node-${id} is back online`, `node-${id} went offline`];
@@ -203,7 +214,7 @@ await t.test('three members', async (t) => {
 
   await t.test('the events do not blame the one member that was not paused', async (t) => {
     await pause(follower, leader);
-    const expected = [follower, follower, leader].flatMap(outageOf);
+    const expected = [follower, leader].flatMap(outageOf);
     t.strictSame((await readOutages(t)).sort(), expected.sort());
   });
 

@@ -218,6 +218,7 @@ async function useAtRandom(t: Test, setup: Setup): Promise<void> {
   await page.getByLabel('Value').fill('last');
   await button(page, 'Save').click();
   await until(async () => String((await client.get('app/0'))?.value) === 'last');
+  await page.getByText('Unsaved changes').waitFor({ state: 'detached' });
   t.equal(await page.getByText('Cannot reach the node').count(), 0);
   if (!setup.hasProxy) return;
 
