@@ -33,12 +33,6 @@ export const BLOCK_SECONDS_MAX = 86_400;
 export const RATE_DELAY_MAX_MS = 3_000;
 
 /**
- * Most bytes of a request and its response that do not wait for a larger one's debt under a limit
- * on bytes. Half of the limit's bytes per second applies if that is less.
- */
-export const SMALL_REQUEST_BYTES_MAX: number = 256 * 1024;
-
-/**
  * Maximum requests of a native connection that wait for a rate limit; further ones fail with
  * RateLimited. It is half of the requests in flight, which leaves the rest to keep-alives.
  */

@@ -89,10 +89,9 @@ export class ClientGate {
       this.#account(arrival, limiters);
       return 'passed';
     }
-    const lanes = this.#lanesOf(responder, arrival, limiters);
-    const place = { connection: this, limiters: lanes, isWrite: kind === 'writes' };
+    const place = { connection: this, limiters, isWrite: kind === 'writes' };
     if (delayed.isBehindOthers(place)) return 'limited';
-    return this.#take(responder, arrival, lanes, true) ? 'passed' : 'limited';
+    return this.#take(responder, arrival, limiters, true) ? 'passed' : 'limited';
   }
 
   /** Rejects a request that `check` has found to be blocked. */
@@ -107,7 +106,7 @@ export class ClientGate {
     if (this.#client.isGateway) return this.#rejectAsLimited(arrival);
     const { delayed } = this.#clients;
     const { id, kind, sizeBytes } = arrival;
-    const limiters = this.#lanesOf(responder, arrival);
+    const limiters = this.#limitersOf(responder, arrival);
     const place = { connection: this, limiters, isWrite: kind === 'writes' };
     const fixed = withFixedPrincipal(responder);
     const { clock } = this.#member.options;
@@ -121,7 +120,8 @@ export class ClientGate {
         // Its client resends it, unless a second wait would be likely to outlast the call.
         if (limiters.length > 0 && clock.nowMs() >= lateMs) this.#rejectAsLimited(arrival);
         else fixed.reject(id, ErrorCode.OutOfOrder, undefined);
-      } else if (this.#take(fixed, arrival, this.#lanesOf(fixed, arrival), isCounted)) serve(fixed);
+      } else if (this.#take(fixed, arrival, this.#limitersOf(fixed, arrival), isCounted))
+        serve(fixed);
       else if (isOverdue) this.#rejectAsLimited(arrival);
       else return false;
       return true;
@@ -187,19 +187,6 @@ export class ClientGate {
     if (limiters.every(({ user }) => user !== undefined)) return limiters;
     if (!isStoreOpen() || authorize(store.auth, principal, request) === 0) return limiters;
     return limiters.filter(({ user }) => user !== undefined);
-  }
-
-  /** Returns the limits, or for a small request the lanes of those that are in debt. */
-  #lanesOf(
-    responder: Responder,
-    arrival: Arrival,
-    limiters: readonly Limiter[] = this.#limitersOf(responder, arrival),
-  ): readonly Limiter[] {
-    const { store, isStoreOpen } = this.#member;
-    const { request, sizeBytes } = arrival;
-    const isPermitted = (): boolean =>
-      isStoreOpen() && authorize(store.auth, responder.principal, request) === 0;
-    return this.#clients.limits.withLanes(limiters, request, sizeBytes, isPermitted);
   }
 
   #take(

@@ -16,7 +16,6 @@ import { ProtectedKeys } from '../../rpc/codecs/protected-keys.ts';
 import { someRange } from '../../rpc/codecs/request-keys.ts';
 import type { Caller } from './caller.ts';
 import { type Level, Limiter } from './limiter.ts';
-import { ResponseSizes } from './response-sizes.ts';
 
 /** Minimum milliseconds between two log lines about one limit. */
 const LOG_INTERVAL_MS = 10_000;
@@ -37,7 +36,7 @@ export type Excess = { readonly limitId: number; readonly reason: string };
 export type RateLimitsOptions = {
   readonly clock: Clock;
   readonly log: Log;
-  readonly store: Pick<Store, 'quotas' | 'beginRange'>;
+  readonly store: Pick<Store, 'quotas'>;
   readonly limits: Pick<Limits, 'protectedPrefixes'>;
   readonly isStoreOpen: () => boolean;
 };
@@ -47,7 +46,6 @@ export class RateLimits {
   readonly #options: RateLimitsOptions;
   readonly #recountWatches: () => void;
   readonly #protected: ProtectedKeys;
-  readonly #sizes: ResponseSizes;
   #stored: readonly RateLimit[] = [];
   #all = NO_LIMITERS;
   #limitsWatches = false;
@@ -58,7 +56,6 @@ export class RateLimits {
     this.#options = options;
     this.#recountWatches = recountWatches;
     this.#protected = new ProtectedKeys(options.limits.protectedPrefixes);
-    this.#sizes = new ResponseSizes(options.store);
   }
 
   /** The current limits. */
@@ -86,26 +83,6 @@ export class RateLimits {
         ? limiter.user === user
         : keys.some((range) => this.#covers(limiter, user, range)),
     );
-  }
-
-  /**
-   * Replaces each limit that is in debt with its lane, if the request is small.
-   *
-   * @param isPermitted keeps a delay from revealing the size of keys that the client may not read
-   */
-  withLanes(
-    limiters: readonly Limiter[],
-    request: OwnRequest,
-    sizeBytes: number,
-    isPermitted: () => boolean,
-  ): readonly Limiter[] {
-    if (limiters.length === 0) return limiters;
-    const nowMs = this.#options.clock.nowMs();
-    const fits = (each: Limiter, bytes: number): boolean =>
-      bytes <= each.smallBytesMax && each.isInDebt(nowMs);
-    if (!limiters.some((each) => fits(each, sizeBytes)) || !isPermitted()) return limiters;
-    const totalBytes = sizeBytes + this.#sizes.estimate(request, nowMs);
-    return limiters.map((each) => (fits(each, totalBytes) ? each.lane : each));
   }
 
   /** Returns the limits that count a watch. */
@@ -175,12 +152,7 @@ export class RateLimits {
     if (limitedWatches || this.#limitsWatches) this.#recountWatches();
   }
 
-  #report(
-    { whole: limiter }: Limiter,
-    level: Level,
-    { user, connection }: Caller,
-    nowMs: number,
-  ): void {
+  #report(limiter: Limiter, level: Level, { user, connection }: Caller, nowMs: number): void {
     const { limit } = limiter;
     limiter.exceededCount += 1;
     if (nowMs - limiter.loggedMs < LOG_INTERVAL_MS) return;

@@ -43,38 +43,3 @@ t.test('waiting lists are admitted at the byte rate, and not all at once', async
     202,
   );
 });
-
-t.test('a flood of small requests neither exceeds the rate nor starves lists', async (t) => {
-  const levels = { requestsPerSecond: 0, bytesPerSecond: 1e6, watchesMax: 0, isLogOnly: false };
-  const limiter = new Limiter({ scope: 'prefix', target: Buffer.alloc(0), ...levels }, 0);
-  const sent = { small: 0, large: 0 };
-  const send = (through: Limiter, ms: number, kind: keyof typeof sent, bytes: number): boolean => {
-    if (through.exceeded(ms) !== undefined) return false;
-    through.chargeRequest(0);
-    through.chargeResponse(bytes);
-    sent[kind] += bytes;
-    return true;
-  };
-  let idleSeconds = 0;
-  for (let second = 0; second < 200; second += 1) {
-    const before = sent.small;
-    for (let ms = second * 1_000; ms < (second + 1) * 1_000; ms += 10) {
-      send(limiter, ms, 'large', 5e6);
-      while (send(limiter.isInDebt(ms) ? limiter.lane : limiter, ms, 'small', 10_000));
-    }
-    if (sent.small === before) idleSeconds += 1;
-  }
-  t.equal(idleSeconds, 0);
-  t.ok(sent.small + sent.large <= 207e6, 'the rate, the burst and one list');
-  t.ok(sent.large >= 95e6, 'lists get half of the rate');
-});
-
-t.test('small requests count towards the limit on requests', async (t) => {
-  const levels = { requestsPerSecond: 2, bytesPerSecond: 1e6, watchesMax: 0, isLogOnly: false };
-  const limiter = new Limiter({ scope: 'prefix', target: Buffer.alloc(0), ...levels }, 0);
-  for (const each of [limiter, limiter.lane]) {
-    t.equal(each.exceeded(0), undefined);
-    each.chargeRequest(1);
-  }
-  for (const each of [limiter, limiter.lane]) t.equal(each.exceeded(0), 'requestsPerSecond');
-});
