@@ -17,6 +17,7 @@ import { needsHistory, ROOT, unpackRelease } from '../support/upgrade/releases.t
 /** The cases whose result has changed on purpose, and why the old one was wrong. */
 const CORRECTED: readonly (readonly [cases: RegExp, reason: string])[] = [
   [/downgrade( enable| validate|\(\))/, 'the only target is the previous release'],
+  [/^app: (quota list|rate-limit list|quotas\(\)|GET \/ui\/limits)/, 'a user reads its own limits'],
 ];
 
 /** The texts that have changed on purpose. The rest of these cases' results is still compared. */

@@ -20,7 +20,7 @@ import type { NodeClient } from '../calls/node-client.ts';
 import type { Exchange } from '../http/exchange.ts';
 import { respondJson } from './respond-json.ts';
 
-/** Handles a request. The node checks the root role. */
+/** Handles a request. The node shows a user its own limits, and lets only root change any. */
 export function handleLimits(node: NodeClient, exchange: Exchange): Promise<void> {
   return respondJson(exchange, async (caller) => {
     if (exchange.method === 'GET') {

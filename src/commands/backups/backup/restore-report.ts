@@ -70,7 +70,7 @@ export class RestoreReport {
   addCompared(key: Buffer, isKept: boolean): void {
     const { length } = this.#scope.key;
     if (isKept) this.#kept.add(key);
-    else if (this.#endsInName && key.length > length && key[length] !== '/'.charCodeAt(0)) {
+    if (this.#endsInName && key.length > length && key[length] !== '/'.charCodeAt(0)) {
       this.#neighbours.add(key);
     }
   }

@@ -182,6 +182,8 @@ t.test('a skipped --exact-key is an error, and a prefix names its neighbours', a
   for (const prefix of ['/alpha/', '/alpha2']) {
     t.match(await node.run(`${line} --prefix ${prefix} --dry-run`), { exitCode: 0, err: /^$/ });
   }
+  await client.put('/omega2/later', 'v');
+  t.match(await node.run(`${line} --prefix /omega --dry-run`), { err: /also covers .*omega2/ });
 });
 
 t.test('flags that contradict each other are rejected', async (t) => {
