@@ -89,7 +89,6 @@ export function relativesOf(own: TimelineHead, heads: readonly TimelineHead[]): 
 /** Describes the timelines of a target for `compareDescent`, in their order. */
 export function describeTimelines(heads: readonly TimelineHead[]): TimelineCopy[] {
   const lines = linesOf(heads);
-  const written = heads.filter(({ head }) => head.index > 0);
   return heads.map((own) => {
     const { id, head } = own;
     const history = historyOf(id);
@@ -110,7 +109,8 @@ export function describeTimelines(heads: readonly TimelineHead[]): TimelineCopy[
       commitIndex: head.index,
       timeline: id,
       replaces: head.index === 0 ? [] : replaced.map((other) => other.id),
-      isForked: written.some((other) => other.id !== id && historyOf(other.id) === history),
+      // Even an empty timeline shows that its cluster's log had left the earlier one.
+      isForked: heads.some((other) => other.id !== id && historyOf(other.id) === history),
     };
   });
 }

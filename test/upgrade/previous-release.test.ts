@@ -18,6 +18,7 @@ import { needsHistory, ROOT, unpackRelease } from '../support/upgrade/releases.t
 const CORRECTED: readonly (readonly [cases: RegExp, reason: string])[] = [
   [/downgrade( enable| validate|\(\))/, 'the only target is the previous release'],
   [/^app: (quota list|rate-limit list|quotas\(\)|GET \/ui\/limits)/, 'a user reads its own limits'],
+  [/^app: GET \/ui\/cluster$/, 'only the root role sees the backup target'],
 ];
 
 /** The texts that have changed on purpose. The rest of these cases' results is still compared. */

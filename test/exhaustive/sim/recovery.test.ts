@@ -67,6 +67,7 @@ const VARIANT_REGRESSIONS = new Map([
 
 /** The same for seeds that also need their accident of a single disk. */
 const DISK_REGRESSIONS = new Map([
+  [373, 'a rolled-back cluster has begun another timeline, which is still empty'],
   [1487, 'two leaders have opened their timelines at the same time'],
   [1679, 'a grown copy was forced from a restore that had never had a leader'],
   [1703, 'a rolled-back leader has followers that its cluster has removed'],
