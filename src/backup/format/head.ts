@@ -33,6 +33,8 @@ type Extension = {
   readonly spans: readonly TimeSpan[];
   /** For how long backups have run since each snapshot, by its name. */
   readonly agesMs: Readonly<Record<string, number>>;
+  /** The size of each snapshot, by its name. Releases before 0.12 do not write it. */
+  readonly sizesBytes: Readonly<Record<string, number>>;
   /** The states before this entry have expired or were lost. */
   readonly prunedIndex: number;
   /** The ids of the members that have ever joined the cluster. */
@@ -45,6 +47,7 @@ const EMPTY_EXTENSION: Extension = {
   seen: {},
   spans: [],
   agesMs: {},
+  sizesBytes: {},
   prunedIndex: 0,
   members: [],
 };

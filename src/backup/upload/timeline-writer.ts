@@ -207,6 +207,7 @@ export class TimelineWriter {
         prunedIndex: this.#prunedIndex(),
         spans: mergeSpans(this.#head, spans),
         agesMs: Object.fromEntries(ages),
+        sizesBytes: Object.fromEntries(this.#snapshots.map((file) => [file.name, file.sizeBytes])),
         snapshots: this.#snapshots.map(({ name }) => name),
       };
       await writeHead(this.#target, this.id, head);
@@ -246,8 +247,10 @@ export class TimelineWriter {
     const sizes = new Map(known.map(({ name, sizeBytes }) => [name, sizeBytes]));
     const whole: BackupFile[] = [];
     for (const file of await listFiles(this.#target, this.id, kind, fromIndex)) {
-      const hasShrunk = file.sizeBytes < (sizes.get(file.name) ?? 0);
-      if (!(hasShrunk && (await this.#removeIfCorrupt(file)))) whole.push(file);
+      const sizeBytes = sizes.get(file.name) ?? this.#head.sizesBytes[file.name] ?? 0;
+      const isLost = file.sizeBytes < sizeBytes && (await this.#removeIfCorrupt(file));
+      if (isLost) this.#hasLostFiles = true;
+      else whole.push(file);
     }
     return whole;
   }

@@ -14,6 +14,7 @@ import {
 } from '@codemirror/language';
 import { setDiagnostics } from '@codemirror/lint';
 import { searchKeymap } from '@codemirror/search';
+import { Transaction } from '@codemirror/state';
 import { EditorView, highlightSpecialChars, keymap, lineNumbers } from '@codemirror/view';
 import { tags } from '@lezer/highlight';
 import type { Syntax, SyntaxProblem } from './syntax.ts';
@@ -82,7 +83,12 @@ export function mountEditor(host: HTMLElement, options: EditorOptions): Editor {
     const { doc, selection } = view.state;
     if (text === doc.toString()) return;
     const anchor = Math.min(selection.main.head, text.length);
-    view.dispatch({ changes: { from: 0, to: doc.length, insert: text }, selection: { anchor } });
+    view.dispatch({
+      changes: { from: 0, to: doc.length, insert: text },
+      selection: { anchor },
+      // Otherwise Undo would revert another client's write, without a conflict.
+      annotations: Transaction.addToHistory.of(false),
+    });
   };
   const mark = (problem: SyntaxProblem | undefined): void => {
     const { length } = view.state.doc;

@@ -78,6 +78,7 @@ function Content({ model, path, shown, newest }: ContentProps) {
         <ConfirmButton
           isDestructive
           label="Delete"
+          subject={String(modifiedIndex)}
           effect="v2 keys have no history, so this cannot be undone."
           onConfirm={() => model.remove()}
         />

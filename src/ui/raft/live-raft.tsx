@@ -67,7 +67,10 @@ export function LiveRaft() {
   }
   const isNow = playing.speed.value === undefined;
   // The animation lags, so it still draws an old view when the first one after a gap arrives.
-  const isCurrent = isReachable && trouble.value === '' && newestMs.value - view.atMs < OVERDUE_MS;
+  const isRecent = trouble.value === '' && newestMs.value - view.atMs < OVERDUE_MS;
+  // A gateway whose node is down may know no other member.
+  const isCurrent =
+    isReachable && isRecent && view.members.some(({ role }) => role !== 'unreachable');
   const canInjectFaults = isNow && view.faults !== undefined;
   return (
     <main>

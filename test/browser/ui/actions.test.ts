@@ -97,7 +97,7 @@ await t.test("a long prefix leaves a quota's buttons and confirmation in view", 
   const page = await open(t, '#quotas');
   const row = page.getByRole('row', { name: 'long/long/' });
   const isInView = () =>
-    row.evaluate((element) => element.getBoundingClientRect().width <= innerWidth);
+    row.evaluate((element) => element.getBoundingClientRect().right <= innerWidth);
   t.ok(await isInView());
   await button(row, 'Delete').click();
   await button(row, 'Cancel').waitFor();

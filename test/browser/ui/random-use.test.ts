@@ -160,7 +160,7 @@ async function startSite(t: Test, { user, hasTls, hasProxy }: Setup) {
 async function checkIdleWatch(t: Test, page: Page, address: string): Promise<void> {
   await visit(page, 'quotas');
   const [watch] = await Promise.all([
-    page.waitForEvent('websocket'),
+    page.waitForEvent('websocket', (socket) => socket.url().includes('watch')),
     visit(page, 'keys?key=app/0'),
   ]);
   await watch.waitForEvent('framereceived');

@@ -34,6 +34,18 @@ t.test('after a change of key, a backup counts only once the new key restores it
   t.equal(site.storage.names('/snapshots/').length, 4, 'the same key needs no snapshot');
 });
 
+t.test('a new leader replaces a snapshot that was truncated before its start', async (t) => {
+  const { site, cluster, storage } = await setUp(t, { snapshotIntervalMs: HOUR_MS });
+  const { hash } = cluster.put('key');
+  await site.wait(cluster);
+  cluster.kill();
+  const [name = ''] = storage.names('/snapshots/');
+  storage.files.set(name, storage.files.get(name)!.subarray(0, 100));
+  cluster.start();
+  await site.pass(10_000);
+  t.equal(await site.restore(), hash);
+});
+
 t.test('retention frees a target that has no space even for the head', async (t) => {
   const { site, cluster, storage } = await setUp(t);
   await site.pass(13_000);

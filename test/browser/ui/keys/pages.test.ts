@@ -314,6 +314,18 @@ t.test('the key browser reads and edits keys', needsBrowser(), async (t) => {
     openPage(t, browser, `http://${clientEndpoints[0]}/ui/#keys?${query}`);
   const unsavedOf = (page: Page) => page.getByRole('heading', { name: 'Unsaved changes' });
 
+  await t.test("Undo does not cross another client's write", async (t) => {
+    await client.put('undone.yaml', 'first');
+    const page = await openAt(t, 'key=undone.yaml');
+    const editor = page.locator('.cm-content');
+    await editor.getByText('first').waitFor();
+    await client.put('undone.yaml', 'theirs');
+    await editor.getByText('theirs').waitFor();
+    await editor.press('x');
+    for (const _ of ['the letter', 'nothing']) await editor.press('Control+z');
+    t.equal(await editor.innerText(), 'theirs');
+  });
+
   await t.test('a save whose response is lost is recognized as saved', async (t) => {
     await client.put('lost', '');
     const page = await openAt(t, 'key=lost');
