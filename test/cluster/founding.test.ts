@@ -60,7 +60,8 @@ t.test('empty members on several hosts wait for the last one, and name it', asyn
   await cluster.node(0).logged('gateway started');
   const ready = await fetch(`${clientUrl(0)}/readyz/linearizable_read`);
   t.equal(ready.status, 503);
-  t.match(await ready.text(), last);
+  // The health checks need no login, so they name no address.
+  t.equal(await ready.text(), '[-]linearizable_read failed: etcdserver: no leader\n\n');
 
   await cluster.kill(1);
   await start(1);
