@@ -136,6 +136,8 @@ function openOrReplaceWal(
       : isReplaceable(options, directory, store);
     if (!isLostLog(cause) || !isAllowed) throw cause;
     const path = directory.setLogAside(generateReplacement(random), clock.wallMs());
+    // After a crash, the new WAL would look like an older copy of the lost one.
+    directory.forgetSynced();
     const { index: appliedIndex } = store.applied();
     log.error('WAL lost, continuing from the store', { reason: cause.message, appliedIndex });
     if (path !== undefined) logSetAside(log, cause.message, path);

@@ -25,7 +25,9 @@ const CORRECTED: readonly (readonly [cases: RegExp, reason: string])[] = [
 const REWORDED: readonly (readonly [cases: RegExp, old: RegExp, now: string])[] = [];
 
 /** The files that some cases now write too. The rest of their files is still compared. */
-const NEW_FILES: readonly (readonly [cases: RegExp, path: string])[] = [];
+const NEW_FILES: readonly (readonly [cases: RegExp, path: string])[] = [
+  [/(backup|snapshot) restore /, 'new/history'],
+];
 
 /** What has no case that succeeds, so that only its errors are compared. */
 const ONLY_ERRORS = [

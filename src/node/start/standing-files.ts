@@ -64,6 +64,8 @@ const SYNCED_DIGITS = 16;
 export type StandingFiles = StandingStorage & {
   /** Writes the files `origin` and `timeline`. @throws NodeFault DirectoryUnusable */
   readonly saveSource: (source: { readonly origin?: string; readonly timeline?: string }) => void;
+  /** Removes `wal-synced`, whose WAL is gone. @throws NodeFault DirectoryUnusable */
+  readonly forgetSynced: () => void;
   /** Removes every file that describes data, which is gone. @throws NodeFault DirectoryUnusable */
   readonly forgetData: () => void;
 };
@@ -116,6 +118,7 @@ export function openStandingFiles(files: SmallFiles): StandingFiles {
     syncedIndex: () => readSyncedFile(files),
     noteSynced: (index) =>
       files.overwrite('wal-synced', `${String(index).padStart(SYNCED_DIGITS, '0')}\n`),
+    forgetSynced: () => files.write('wal-synced', undefined),
     saveSource: ({ origin, timeline }) => {
       files.write('origin', origin);
       files.write('timeline', timeline);
