@@ -61,7 +61,6 @@ const RESTRICTED_PLACES = {
   ...PLACES,
   overview: HEALTHY,
   clients: DENIED,
-  quotas: DENIED,
   raft: DENIED,
   users: DENIED,
   'operate/leases?search=web': 'may lack leases',
