@@ -68,6 +68,9 @@ const VARIANT_REGRESSIONS = new Map([
 /** The same for seeds that also need their accident of a single disk. */
 const DISK_REGRESSIONS = new Map([
   [373, 'a rolled-back cluster has begun another timeline, which is still empty'],
+  [1066, 'a restore that has waited does not replace the old cluster at once'],
+  [1092, 'a restored member waits again after a restart'],
+  [1098, 'a stopped leader of another history had the same id and term'],
   [1487, 'two leaders have opened their timelines at the same time'],
   [1679, 'a grown copy was forced from a restore that had never had a leader'],
   [1703, 'a rolled-back leader has followers that its cluster has removed'],

@@ -57,6 +57,13 @@ export class Progress {
     return isOwed;
   }
 
+  /** Returns whether a member waits for another history's majority, which does dial it. */
+  #isHeldBack(run: Run): boolean {
+    if (run.member!.cluster.firstElection.majority === undefined) return false;
+    const { history } = run.state!;
+    return this.#site.runs.some((each) => each.state?.history !== history && each.dials(run));
+  }
+
   /** Returns connected, intact members that are a majority of every active configuration. */
   #findMajority(history: History): readonly Run[] | undefined {
     // The members of a forked history stop when they notice the fork.
@@ -69,7 +76,7 @@ export class Progress {
       member!.raft.configurations.filter(({ index }) => index > newest.index),
     );
     const configurations = [newest, ...pending].map(({ configuration }) => configuration);
-    const intact = members.filter((run) => isIntact(run, configurations));
+    const intact = members.filter((run) => isIntact(run, configurations) && !this.#isHeldBack(run));
     return intact
       .map(({ machine }) => intact.filter((run) => site.areConnected(machine, run.machine)))
       .find((side) => configurations.every((configuration) => isMajority(side, configuration)));

@@ -93,6 +93,8 @@ export class Rivals {
     if (volume.provenance.restoredMs === 0 || volume.isAutoRestored) return false;
     // A simulated previous release has today's rules, which stop nothing without the durations.
     if (!isOfThisRelease(leader) || !isOfThisRelease(other)) return false;
+    // A restore that has waited beside the other must first serve for as long.
+    if (leader.member!.cluster.tenure.current.ageMs === 0) return false;
     if (!state!.history.isRestoredFrom(history) || !other.dials(leader)) return false;
     const replaced = configuration.roster?.members.find(({ port }) => port === machine.port);
     if (replaced === undefined || !incarnationRecord(configuration, replaced.id)) return false;

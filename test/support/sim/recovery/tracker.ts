@@ -131,8 +131,9 @@ export class Tracker {
     const candidates = this.#elections.filter(
       (each) => each.term === raft.term && each.id === raft.leader,
     );
+    const listing = candidates.filter((each) => each.run === run || each.run.lists(run));
     const leadership =
-      candidates.findLast((each) => each.run === run || each.run.lists(run)) ?? candidates.at(-1)!;
+      listing.findLast((each) => !each.run.process.isDead) ?? listing.at(-1) ?? candidates.at(-1)!;
     this.#leaders.set(member, leadership);
     if (leadership.history.isCopy && !this.#site.staging.has(run.machine)) {
       must(isTakenOver(run), Property.KeepsServing, () => `${run.machine.name} follows a copy`);
