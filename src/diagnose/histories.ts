@@ -43,8 +43,8 @@ export function isEmpty({ lastIndex, hasData }: Source): boolean {
 
 /**
  * Groups the sources that are not empty. The order decides only where descent does not: histories
- * that serve come first, then those with more members, with a timeline, and with more revisions.
- * A timeline's age says nothing: an empty cluster that started by accident has the newest.
+ * that serve come first, then those with more members, with a timeline, without a conflict, and
+ * with more revisions. A timeline's age says nothing: an accidental empty cluster has the newest.
  */
 export function groupByHistory(all: readonly Source[]): History[] {
   const sources = all.filter((source) => !isEmpty(source));
@@ -60,6 +60,7 @@ export function groupByHistory(all: readonly Source[]): History[] {
     own.filter(isServing).length,
     own.filter(isLive).length,
     own.filter(({ kind }) => kind === 'backup').length,
+    Number(own.some(({ conflict }) => conflict === undefined)),
     own[0]!.revision,
   ];
   const byWeight = (a: Unnamed, b: Unnamed): number =>

@@ -74,6 +74,7 @@ const DISK_REGRESSIONS = new Map([
   [1487, 'two leaders have opened their timelines at the same time'],
   [1679, 'a grown copy was forced from a restore that had never had a leader'],
   [1703, 'a rolled-back leader has followers that its cluster has removed'],
+  [1773, 'a force that has stopped with a conflict has skipped more revisions than a later one'],
 ]);
 
 t.setTimeout(1_200_000);

@@ -52,6 +52,8 @@ export type Period = {
   /** When its last leader began to upload. */
   readonly openedMs: number;
   readonly history: History | undefined;
+  /** It has only a head, because its leader has not finished watching the target. */
+  readonly isEmpty: boolean;
 };
 
 /** The location of the backup target. */
@@ -165,10 +167,15 @@ export class Backups {
       await target.put(name, body);
       const [timeline = ''] = name.split('/');
       const { nowMs } = site.world;
+      const history = run.state?.history;
+      const known = this.periods.get(timeline);
+      // The next leader begins again in place of a timeline that has stayed empty.
+      const last = [...this.periods.values()].findLast((each) => each.history === history);
       this.periods.set(timeline, {
-        fromMs: listedMs,
-        history: run.state?.history,
-        ...this.periods.get(timeline),
+        fromMs: last?.isEmpty ? last.fromMs : listedMs,
+        history,
+        ...known,
+        isEmpty: known?.isEmpty !== false && !name.includes('/snapshots/'),
         toMs: nowMs,
         openedMs,
       });
