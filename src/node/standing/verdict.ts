@@ -27,7 +27,7 @@ import { isRestored, tenureOf } from './origin.ts';
 /** What a member knows about a meeting, besides the two introductions. */
 export type Meeting = {
   /**
-   * Who has dialled, and what that shows:
+   * Which side opened the connection, and what that shows:
    *
    *   answered       this member has dialled the peer
    *   in-place       the same, and the peer has a member's id or advertises a member's address
@@ -234,6 +234,6 @@ function isOutnumbered(_own: Introduction, peer: Introduction, { voters }: Meeti
 function isSoleNewcomer(own: Introduction, peer: Introduction, { voters }: Meeting): boolean {
   if (voters !== 'one' || peer.recorded === NO_INCARNATION) return false;
   // If each has had a directory in the other's place, only one may stop.
-  const isLater = own.recorded === NO_INCARNATION || hasChangedMore(peer, own);
-  return isLater && (servesWrites(peer) || isRefounded(own, peer));
+  const isNewcomer = own.recorded === NO_INCARNATION || hasChangedMore(peer, own);
+  return isNewcomer && (servesWrites(peer) || isRefounded(own, peer));
 }

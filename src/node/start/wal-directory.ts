@@ -42,7 +42,9 @@ export type WalDirectory = {
   readonly release: () => Promise<void>;
 };
 
-const HOME_NAME = 'kvorum-wal';
+/** kvorum's subdirectory of `--wal-dir`. */
+export const HOME_NAME = 'kvorum-wal';
+
 const DRAFT_NAME = 'draft';
 
 /**

@@ -122,7 +122,7 @@ export function claimDataDir(config: ServerConfig, nodeDir: string, log: Log): v
 
 /**
  * Returns the directory of the WAL that belongs to the database which was taken over. Any other
- * WAL in `--wal-dir` is that of another etcd, which may be running, or be the way back.
+ * WAL in `--wal-dir` belongs to another etcd, which may be running or kept for a rollback.
  */
 function importedWalDir(
   { etcdImport, walDir: given = etcdImport?.walDir }: ServerConfig,

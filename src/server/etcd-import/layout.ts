@@ -32,6 +32,7 @@ import { ServerError } from '../../../include/server.ts';
 import { syncDirectoryNow } from '../../base/sync-directory.ts';
 import { listSegments } from '../../etcd/wal/segments.ts';
 import { makeDirectory, writeFileAtomically } from '../../node/start/directory-files.ts';
+import { HOME_NAME } from '../../node/start/wal-directory.ts';
 
 const ANCHOR_NAME = 'anchor';
 
@@ -80,9 +81,9 @@ export function walDirOf(dataDir: string): string {
   return join(memberDirOf(dataDir), 'wal');
 }
 
-/** Returns where kvorum keeps its own WAL in a `--wal-dir` (node/start/wal-directory.ts). */
+/** Returns where kvorum keeps its own WAL in a `--wal-dir`. */
 export function ownWalDirOf(walDir: string): string {
-  return join(walDir, 'kvorum-wal');
+  return join(walDir, HOME_NAME);
 }
 
 /** Returns true if a node has run in exactly this directory. */
