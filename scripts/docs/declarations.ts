@@ -31,7 +31,7 @@ export function readExports(path: string): Exports {
   for (const [, comment = '', statement = ''] of readFileSync(path, 'utf8').matchAll(STATEMENT)) {
     const [, text = '', kind = '', name] = DECLARATION.exec(statement) ?? [];
     if (name !== undefined) {
-      own.set(name, [...(own.get(name) ?? []), { kind, docstring: docstringText(comment), text }]);
+      own.getOrInsert(name, []).push({ kind, docstring: docstringText(comment), text });
     } else if (statement !== 'export {};') {
       for (const entry of readReExport(path, statement)) inherited.set(...entry);
     }

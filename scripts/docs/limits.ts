@@ -44,7 +44,7 @@ function findConstants(): Map<string, Constant[]> {
   for (const path of globSync(SOURCES, { cwd: ROOT }).map((file) => resolve(ROOT, file))) {
     for (const [, comment = '', name = ''] of readFileSync(path, 'utf8').matchAll(CONSTANT)) {
       const found = { path, docstring: docstringText(comment) };
-      constants.set(name, [...(constants.get(name) ?? []), found]);
+      constants.getOrInsert(name, []).push(found);
     }
   }
   return constants;

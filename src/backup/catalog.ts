@@ -129,8 +129,7 @@ export function findContradictions(url: string, changes: readonly BackupFile[]):
     if (link === undefined) continue;
     const compare = (index: number, digest: number): void => {
       const key = `${link.originIndex} ${index}`;
-      const other = known.get(key) ?? { name, digest };
-      known.set(key, other);
+      const other = known.getOrInsert(key, { name, digest });
       if (other.digest === digest) return;
       found.push({ index, problem: `two clusters wrote ${url}/${other.name} and ${url}/${name}` });
     };

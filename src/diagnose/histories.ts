@@ -51,7 +51,7 @@ export function groupByHistory(all: readonly Source[]): History[] {
   const groups = new Map<string, Source[]>();
   for (const source of sources) {
     const key = source.clusterId === '' ? source.location : identityOf(source, sources);
-    groups.set(key, [...(groups.get(key) ?? []), source]);
+    groups.getOrInsert(key, []).push(source);
   }
   const forks = [...groups.values()].flatMap((group) =>
     splitForks(group).map((fork, _, all) => describeGroup(fork, all.length > 1)),

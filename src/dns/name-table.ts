@@ -112,9 +112,7 @@ export class NameTable {
       let node = this.#root;
       for (const label of labelsOf(name)) {
         node.children ??= new Map();
-        const next = node.children.get(label) ?? emptyNode();
-        node.children.set(label, next);
-        node = next;
+        node = node.children.getOrInsertComputed(label, emptyNode);
       }
       node.entries ??= new Map();
       node.entries.set(key, entry);

@@ -29,12 +29,12 @@ const shared: WeakMap<Clock, Map<string, Credentials>> = new WeakMap();
  * @throws KvorumError BadCredentials
  */
 export function openCredentials(files: CredentialFiles, clock: Clock, log: Log): Credentials {
-  const open = shared.get(clock) ?? new Map<string, Credentials>();
-  shared.set(clock, open);
+  const open = shared.getOrInsertComputed(clock, () => new Map<string, Credentials>());
   const name = JSON.stringify(files, (key, value) => (key === 'setting' ? undefined : value));
-  const existing = open.get(name);
-  const credentials = existing ?? new Credentials(files, clock, log, () => open.delete(name));
-  open.set(name, credentials);
+  const credentials = open.getOrInsertComputed(
+    name,
+    () => new Credentials(files, clock, log, () => open.delete(name)),
+  );
   credentials.referenceCount += 1;
   return credentials;
 }

@@ -48,9 +48,8 @@ export function readRevocations(
       nodeTls().createSecureContext({ crl: toPem(list), ca: [] });
       const { issuer, serials, nextUpdateMs } = readList(list);
       const name = names.get(issuer) ?? ANY_ISSUER;
-      const known = serialNumbers.get(name) ?? new Set();
+      const known = serialNumbers.getOrInsert(name, new Set());
       for (const serial of serials) known.add(serial);
-      serialNumbers.set(name, known);
       if (nextUpdateMs !== undefined) updates.push(nextUpdateMs);
     } catch (cause) {
       rejectFile(file, 'cannot be parsed: regenerate the revocation list', cause);

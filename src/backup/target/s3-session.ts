@@ -66,8 +66,7 @@ class S3Transport {
     this.origin = `${protocol}//${hostname}${port ? `:${port}` : ''}`;
     const proxy = this.#settings.proxyFor(new URL(this.origin));
     this.hasProxy = proxy !== undefined;
-    const pool = this.#pools.get(proxy) ?? this.#createPool(proxy);
-    this.#pools.set(proxy, pool);
+    const pool = this.#pools.getOrInsertComputed(proxy, () => this.#createPool(proxy));
     const { response } = await pool.handle(request, options).catch(throwTunnelError);
     const isAccepted = response.statusCode < 300;
     const root = rootElementOf(request);

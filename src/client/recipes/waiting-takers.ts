@@ -33,9 +33,8 @@ export async function takeInTurn<T>(
   signal: AbortSignal | undefined,
   take: (turn: Turn) => Promise<T>,
 ): Promise<T> {
-  const queues = takersOf.get(client) ?? new Map<string, Set<() => void>>();
-  const takers = queues.get(queue) ?? new Set();
-  takersOf.set(client, queues.set(queue, takers));
+  const queues = takersOf.getOrInsertComputed(client, () => new Map());
+  const takers = queues.getOrInsertComputed(queue, () => new Set());
   let wake = (): void => {};
   const woken = new Promise<void>((resolve) => {
     wake = resolve;

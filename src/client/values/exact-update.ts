@@ -218,8 +218,7 @@ function equalItems(
   const groups = new Map<unknown, { sources: Source[]; positions: number[] }>();
   const groupOf = (value: unknown) => {
     const key = typeof value === 'number' ? value : JSON.stringify(value);
-    if (!groups.has(key)) groups.set(key, { sources: [], positions: [] });
-    return groups.get(key)!;
+    return groups.getOrInsert(key, { sources: [], positions: [] });
   };
   for (const source of stored) {
     if (!owned.has(source)) groupOf(JSON.parse(source.text)).sources.push(source);

@@ -71,9 +71,7 @@ export function readInitialCluster(text: string): InitialMember[] {
         `the name ${name.slice(0, 20)}… has more than ${MEMBER_NAME_BYTES_MAX} bytes`,
       );
     }
-    const places = members.get(name) ?? [];
-    places.push(readUrl('initial-cluster', word.slice(at + 1).trim(), 1));
-    members.set(name, places);
+    members.getOrInsert(name, []).push(readUrl('initial-cluster', word.slice(at + 1).trim(), 1));
   }
   return [...members].map(([name, places]) => ({ name, places }));
 }

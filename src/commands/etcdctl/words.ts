@@ -27,7 +27,7 @@ export function takeFlags(words: readonly string[], flags: Flags): TakenFlags {
       rest.push(...words.slice(at, at + (hasValue ? 2 : 1)));
     } else {
       const value = hasValue ? words[at + 1]! : word.split('=').slice(1).join('=');
-      values.set(name, [...(values.get(name) ?? []), value]);
+      values.getOrInsert(name, []).push(value);
     }
     if (hasValue) at += 1;
   }

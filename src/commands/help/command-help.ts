@@ -89,7 +89,7 @@ export function groupFlags(flags: Flags, fallback = 'Flags'): Map<string, [strin
   const groups = new Map<string, [string, Flag][]>();
   for (const [name, flag] of Object.entries(flags)) {
     const heading = flag.group ?? fallback;
-    groups.set(heading, [...(groups.get(heading) ?? []), [name, flag]]);
+    groups.getOrInsert(heading, []).push([name, flag]);
   }
   return groups;
 }

@@ -19,9 +19,9 @@ export function handleSignals<Name extends NodeJS.Signals>(
 ): () => void {
   const removers = names.map((name) => {
     if (!handlersByName.has(name)) process.on(name, dispatch);
-    const handlers = handlersByName.get(name) ?? new Set();
+    const handlers = handlersByName.getOrInsert(name, new Set());
     const own = (): void => handler(name);
-    handlersByName.set(name, handlers.add(own));
+    handlers.add(own);
     return () => handlers.delete(own);
   });
   return () => {

@@ -47,8 +47,6 @@ export class ClientVersions {
   #add(version: string): Counts {
     const isOther = this.#counts.size >= VERSIONS_MAX || version.length > VERSION_CHARACTERS_MAX;
     const name = isOther ? 'other' : version;
-    const counts = this.#counts.get(name) ?? { unary: 0, stream: 0 };
-    this.#counts.set(name, counts);
-    return counts;
+    return this.#counts.getOrInsertComputed(name, () => ({ unary: 0, stream: 0 }));
   }
 }

@@ -253,7 +253,7 @@ export class Outboxes extends UnreadBudget {
       outbox.readTick = this.#tick;
       this.#holders.delete(holder);
     }
-    if (queuedBytes > 0 && !this.#holders.has(holder)) this.#holders.set(holder, this.#tick);
+    if (queuedBytes > 0) this.#holders.getOrInsert(holder, this.#tick);
     if (queuedBytes > 0 && holder.retainedBytes > this.bytesMax * LARGE_FRACTION)
       this.#large.add(holder);
     else this.#large.delete(holder);

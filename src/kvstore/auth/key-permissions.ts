@@ -101,10 +101,8 @@ function permittedUpTo(access: Access, from: string, to: string): string | undef
 /** Returns the same access as one set of rules. */
 function merged(access: Access): Access {
   let node = MERGED;
-  for (const rules of access) {
-    if (!node.next.has(rules)) node.next.set(rules, { next: new WeakMap() });
-    node = node.next.get(rules)!;
-  }
+  for (const rules of access)
+    node = node.next.getOrInsertComputed(rules, () => ({ next: new WeakMap() }));
   node.access ??= [{ permitted: intervalsWithin(access, { from: '', to: END }), denied: [] }];
   return node.access;
 }

@@ -39,9 +39,7 @@ export function createTokens(): Tokens {
     add: (digest, user) => {
       remove(digest);
       all.set(digest, user);
-      const own = byUser.get(user);
-      if (own === undefined) byUser.set(user, new Set([digest]));
-      else own.add(digest);
+      byUser.getOrInsertComputed(user, () => new Set()).add(digest);
     },
     delete: remove,
     userOf: (digest) => all.get(digest),

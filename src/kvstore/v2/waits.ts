@@ -105,9 +105,7 @@ export class V2Waits {
   #register(waiting: Waiting): void {
     const { waiter, request } = waiting;
     this.#byWaiter.set(waiter, waiting);
-    const siblings = this.#byPath.get(request.path);
-    if (siblings === undefined) this.#byPath.set(request.path, new Set([waiting]));
-    else siblings.add(waiting);
+    this.#byPath.getOrInsertComputed(request.path, () => new Set()).add(waiting);
   }
 
   #respond(waiter: V2Waiter, events: readonly V2Event[]): void {

@@ -131,9 +131,8 @@ export class LeaderConnection {
   /** Sends a request, or queues it until the connection is ready and has capacity. */
   send(forwarded: Forwarded): void {
     if (this.#queue.count === 0 && this.#hasRoom) return this.#write(forwarded);
-    const flow = this.#flows.get(forwarded.responder) ?? new Flow();
+    const flow = this.#flows.getOrInsertComputed(forwarded.responder, () => new Flow());
     const work = REQUEST_WORK + forwarded.data.length;
-    this.#flows.set(forwarded.responder, flow);
     this.#queue.push(flow, { forwarded, work, older: undefined, newer: undefined });
   }
 

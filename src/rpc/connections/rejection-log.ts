@@ -31,8 +31,10 @@ export class RejectionLog {
   /** Counts one refusal. A log line shows the address and message of the latest one it counts. */
   add(error: KvorumError, remote: string): void {
     const nowMs = this.#clock.nowMs();
-    const cause = this.#causes.get(error.code) ?? { loggedMs: Number.NEGATIVE_INFINITY, count: 0 };
-    this.#causes.set(error.code, cause);
+    const cause = this.#causes.getOrInsertComputed(error.code, () => ({
+      loggedMs: Number.NEGATIVE_INFINITY,
+      count: 0,
+    }));
     cause.count += 1;
     this.count += 1;
     if (nowMs - cause.loggedMs < REJECTIONS_LOG_MS) return;

@@ -94,7 +94,7 @@ export class ResponseTurns {
 
   /** Makes a write wait behind its connection's others. */
   wait(account: TurnAccount, write: WaitingWrite): void {
-    this.#waiting.set(account, (this.#waiting.get(account) ?? new Set()).add(write));
+    this.#waiting.getOrInsertComputed(account, () => new Set()).add(write);
     this.waitingWork += write.work;
     this.#timer ??= this.#clock.every(POLL_MS, this.#run);
     this.#schedule();

@@ -510,9 +510,7 @@ export class Server {
   #keepTraffic(connection: Connection): void {
     if (connection.hello === undefined) return;
     const nodeId = this.#countedFor(connection);
-    const total = this.#closedTraffic.get(nodeId) ?? createTraffic();
-    addTraffic(total, connection);
-    this.#closedTraffic.set(nodeId, total);
+    addTraffic(this.#closedTraffic.getOrInsertComputed(nodeId, createTraffic), connection);
   }
 
   #countedFor({ hello }: Connection): NodeId {

@@ -1,5 +1,6 @@
 /** The web worker that runs the simulator for the page at `/ui/lab/`. */
 
+import './maps.ts';
 import type { LabGreeting, LabReply, LabRequest } from '../../../include/laboratory.ts';
 import { Laboratory } from '../lab/laboratory.ts';
 import { LESSONS } from '../lab/lessons.ts';

@@ -52,9 +52,7 @@ function effectsOf(truth: GroundTruth): ReadonlyMap<string, readonly number[]> {
   for (const { number, changes } of truth.revisions) {
     for (const value of new Set(changes.map(({ pair }) => pair?.value))) {
       if (value === undefined) continue;
-      const revisions = effects.get(value);
-      if (revisions === undefined) effects.set(value, [number]);
-      else revisions.push(number);
+      effects.getOrInsert(value, []).push(number);
     }
   }
   return effects;

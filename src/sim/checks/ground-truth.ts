@@ -86,9 +86,8 @@ export class GroundTruth {
     const added = { number: revision, changes, clocksMs: this.#clocksMs() };
     this.#revisions.push(added);
     for (const { key } of changes) {
-      const ofKey = this.#keys.get(key);
-      if (ofKey === undefined) this.#keys.set(key, [added]);
-      else if (ofKey.at(-1) !== added) ofKey.push(added);
+      const ofKey = this.#keys.getOrInsert(key, []);
+      if (ofKey.at(-1) !== added) ofKey.push(added);
     }
   }
 

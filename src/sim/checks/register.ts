@@ -51,9 +51,7 @@ export function historiesOf(
     for (const [key, part] of partsOf(operation)) {
       const { invoked, returned } = operation;
       const interval = { operation: part, invoked, returned };
-      const history = histories.get(key);
-      if (history === undefined) histories.set(key, [interval]);
-      else history.push(interval);
+      histories.getOrInsert(key, []).push(interval);
     }
   }
   return new Map([...histories].map(([key, history]) => [key, withoutUnseen(history)]));

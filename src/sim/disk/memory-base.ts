@@ -280,8 +280,7 @@ function withFlippedBit({ pairs }: MemoryTable, below: (bound: number) => number
 function applyWrites(tables: Tables, records: SharedRecords): Tables {
   const changed = new Map<Table, Map<string, MemoryPair>>();
   visitSortedRecords(records, (table, key, value) => {
-    const pairs = changed.get(table) ?? new Map(tables[table]!.pairs);
-    changed.set(table, pairs);
+    const pairs = changed.getOrInsertComputed(table, () => new Map(tables[table]!.pairs));
     const copy = Buffer.from(key);
     const text = copy.toString('latin1');
     if (value === undefined) pairs.delete(text);

@@ -65,11 +65,7 @@ export class Trace {
 
   /** Adds a lazily formatted line to a host's trace. The hash does not cover it. */
   line(name: string, text: () => string): void {
-    let lines = this.#lines.get(name);
-    if (lines === undefined) {
-      lines = [];
-      this.#lines.set(name, lines);
-    }
+    const lines = this.#lines.getOrInsert(name, []);
     lines.push({ atMs: this.#nowMs(), text });
     if (lines.length >= 2 * this.#linesMax) lines.splice(0, lines.length - this.#linesMax);
   }
