@@ -21,7 +21,7 @@ import {
 } from '../support/packaging/user.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
-/** The first version in `engines`; NODE_VERSION=26.5.0 tries another. */
+/** The first version in `engines`; NODE_VERSION=26.15.0 tries another. */
 const OLDEST_NODE = process.env.NODE_VERSION ?? /\d+\.\d+\.\d+/.exec(manifest.engines.node)![0];
 
 const home = temporaryDirectory(t);
