@@ -11,7 +11,7 @@ import { optionOf } from './options.ts';
 /** A gate's maturity, and its pre-3.6 flag if it has an effect in kvorum. */
 type Gate = { readonly stage: 'Alpha' | 'Beta'; readonly flag?: string };
 
-/** The gates of etcd 3.6 and 3.7. The beta gates are enabled by default. */
+/** The gates of etcd 3.6 to 3.8. The beta gates are enabled by default. */
 const GATES: ReadonlyMap<string, Gate> = new Map([
   ['InitialCorruptCheck', { stage: 'Alpha', flag: 'experimental-initial-corrupt-check' }],
   ['CompactHashCheck', { stage: 'Alpha', flag: 'experimental-compact-hash-check-enabled' }],
@@ -22,6 +22,7 @@ const GATES: ReadonlyMap<string, Gate> = new Map([
   ['SetMemberLocalAddr', { stage: 'Alpha' }],
   ['FastLeaseKeepAlive', { stage: 'Beta' }],
   ['PriorityRequest', { stage: 'Alpha' }],
+  ['NonBlockingDefrag', { stage: 'Beta' }],
 ]);
 
 /** Gates that set all gates of one stage, unless those are set by name. */

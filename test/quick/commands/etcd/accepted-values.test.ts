@@ -127,6 +127,7 @@ t.test('a part of a setting that has no effect warns, unless it has its default'
     1: /^localtime in/,
     2: /^maxfiles in/,
   });
-  const { warnings } = await configOf(['--feature-gates=AllBeta=false,FastLeaseKeepAlive=true']);
+  const gates = 'AllBeta=false,FastLeaseKeepAlive=true,NonBlockingDefrag=true';
+  const { warnings } = await configOf([`--feature-gates=${gates}`]);
   t.match(warnings, { length: 1, 0: /gate TxnModeWriteWithSharedBuffer=false is ignored/ });
 });
