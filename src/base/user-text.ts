@@ -5,6 +5,9 @@
  * removed. CRLF and CR become LF. Data is decoded strictly. A config file is decoded leniently,
  * because its comments may be in any encoding.
  *
+ * Node.js's own TextDecoder departs from the standard: it misreads the Korean and Hong Kong text of
+ * Windows (`euc-kr`, `big5`) without an error.
+ *
  * The client library must not import this module, because the decoder is an ES module, which
  * Jest's CommonJS loader cannot require. Commands load it only when they read text.
  */

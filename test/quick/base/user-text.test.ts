@@ -94,3 +94,8 @@ t.test('a PEM file is read however it was saved or pasted', async (t) => {
   const der = privateKey.export({ type: 'pkcs8', format: 'der' });
   t.strictSame(normalizePem(der), der, 'DER is unchanged');
 });
+
+t.test("Windows' extensions of the Korean and Chinese encodings are decoded", async (t) => {
+  t.equal(new UserTextDecoder('euc-kr').end(Buffer.of(0x81, 0x43)), '갅');
+  t.equal(new UserTextDecoder('big5').end(Buffer.of(0x87, 0x40)), '䏰');
+});
