@@ -98,23 +98,19 @@ function main(): void {
     throw new Error(`${binary} is not a Linux x64 or arm64 executable: build it with "make"`);
   });
   process.umask(0o022);
-  const scratch = fs.mkdtempSync(join(tmpdir(), 'kvorum-image-'));
-  try {
-    downloadPackages(scratch);
-    clearLayout(output);
-    const built = binaries.map((binary, slot) =>
-      writeLayers(binary, architectures[slot]!, scratch),
-    );
-    if (values.kubeadm) {
-      const second = `${resolve(output)}-kubeadm`;
-      clearLayout(second);
-      fs.cpSync(join(output, 'blobs'), join(second, 'blobs'), { recursive: true });
-      writeIndex(second, KUBEADM_NAME, KUBEADM_CONFIG, built);
-    }
-    writeIndex(output, `${manifest.name}:${manifest.version}`, CONFIG, built);
-  } finally {
-    fs.rmSync(scratch, { recursive: true, force: true });
+  using scratch = fs.mkdtempDisposableSync(join(tmpdir(), 'kvorum-image-'));
+  downloadPackages(scratch.path);
+  clearLayout(output);
+  const built = binaries.map((binary, slot) =>
+    writeLayers(binary, architectures[slot]!, scratch.path),
+  );
+  if (values.kubeadm) {
+    const second = `${resolve(output)}-kubeadm`;
+    clearLayout(second);
+    fs.cpSync(join(output, 'blobs'), join(second, 'blobs'), { recursive: true });
+    writeIndex(second, KUBEADM_NAME, KUBEADM_CONFIG, built);
   }
+  writeIndex(output, `${manifest.name}:${manifest.version}`, CONFIG, built);
 }
 
 function clearLayout(layout: string): void {

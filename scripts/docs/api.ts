@@ -1,7 +1,7 @@
 /** The API reference: the exports of the package's entry points. */
 
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempDisposableSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { type Declaration, type Exports, readExports } from './declarations.ts';
@@ -45,18 +45,14 @@ const SECTIONS = [
 
 /** Returns the text of api.md. */
 export function apiPage(): string {
-  const directory = mkdtempSync(join(tmpdir(), 'kvorum-api-'));
-  try {
-    emitDeclarations(directory);
-    const blocks = ENTRY_POINTS.flatMap(([name, file, introduction]) => [
-      `## ${code(name)}`,
-      introduction,
-      ...moduleBlocks(file, readExports(join(directory, 'src', `${file}.d.ts`))),
-    ]);
-    return page('Library API', 'the declarations of the entry points in `src/`', blocks);
-  } finally {
-    rmSync(directory, { recursive: true });
-  }
+  using directory = mkdtempDisposableSync(join(tmpdir(), 'kvorum-api-'));
+  emitDeclarations(directory.path);
+  const blocks = ENTRY_POINTS.flatMap(([name, file, introduction]) => [
+    `## ${code(name)}`,
+    introduction,
+    ...moduleBlocks(file, readExports(join(directory.path, 'src', `${file}.d.ts`))),
+  ]);
+  return page('Library API', 'the declarations of the entry points in `src/`', blocks);
 }
 
 function emitDeclarations(directory: string): void {

@@ -14,7 +14,7 @@
  * LMDB, because threads that open the same store share LMDB's state for it.
  */
 
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { getRawAsset } from 'node:sea';
@@ -51,14 +51,10 @@ export function loadAddon(name: string): unknown {
 }
 
 function loadFrom(parent: string, name: string, bytes: Buffer): unknown {
-  const directory = mkdtempSync(join(parent, 'kvorum-'));
-  try {
-    const file = join(directory, `${name}.node`);
-    writeFileSync(file, bytes);
-    return loadShared(name, file);
-  } finally {
-    rmSync(directory, { recursive: true, force: true });
-  }
+  using directory = mkdtempDisposableSync(join(parent, 'kvorum-'));
+  const file = join(directory.path, `${name}.node`);
+  writeFileSync(file, bytes);
+  return loadShared(name, file);
 }
 
 function hasContents(file: string, bytes: Buffer): boolean {

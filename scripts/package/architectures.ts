@@ -142,21 +142,17 @@ export function downloadFile(spec: string, integrity: string, file: string): str
   const path = join(downloads, `${key}-${basename(file)}`);
   if (fs.existsSync(path)) return path;
   fs.mkdirSync(downloads, { recursive: true });
-  const scratch = fs.mkdtempSync(join(downloads, 'partial-'));
-  try {
-    const flags = ['--prefer-offline', '--loglevel=error', `--pack-destination=${scratch}`];
-    execFileSync('npm', ['pack', ...flags, spec], { cwd: root });
-    const tarball = join(scratch, fs.readdirSync(scratch)[0]!);
-    const digest = createHash('sha512').update(fs.readFileSync(tarball)).digest('base64');
-    const actual = `sha512-${digest}`;
-    if (actual !== integrity) {
-      const remedy = "check npm's registry setting";
-      throw new Error(`${spec} has the checksum ${actual} instead of ${integrity}: ${remedy}`);
-    }
-    execFileSync('tar', ['-xzf', tarball, '--no-same-owner', '-C', scratch, `package/${file}`]);
-    fs.renameSync(join(scratch, 'package', file), path);
-    return path;
-  } finally {
-    fs.rmSync(scratch, { recursive: true, force: true });
+  using scratch = fs.mkdtempDisposableSync(join(downloads, 'partial-'));
+  const flags = ['--prefer-offline', '--loglevel=error', `--pack-destination=${scratch.path}`];
+  execFileSync('npm', ['pack', ...flags, spec], { cwd: root });
+  const tarball = join(scratch.path, fs.readdirSync(scratch.path)[0]!);
+  const digest = createHash('sha512').update(fs.readFileSync(tarball)).digest('base64');
+  const actual = `sha512-${digest}`;
+  if (actual !== integrity) {
+    const remedy = "check npm's registry setting";
+    throw new Error(`${spec} has the checksum ${actual} instead of ${integrity}: ${remedy}`);
   }
+  execFileSync('tar', ['-xzf', tarball, '--no-same-owner', '-C', scratch.path, `package/${file}`]);
+  fs.renameSync(join(scratch.path, 'package', file), path);
+  return path;
 }

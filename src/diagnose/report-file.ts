@@ -3,8 +3,9 @@
  * several machines are compared.
  */
 
-import { closeSync, openSync, readSync } from 'node:fs';
+import { readSync } from 'node:fs';
 import { ConflictKind } from '../../include/node.ts';
+import { openFileNow } from '../base/open-file.ts';
 import { printable } from '../base/printable.ts';
 import { readUserBytes } from '../base/user-file.ts';
 import type { Advice, Diagnosis } from './advice.ts';
@@ -145,12 +146,8 @@ export function formatJsonReport(
  */
 export function readJsonReport(path: string): Findings | undefined {
   const start = Buffer.alloc(PREFIX.length);
-  const file = openSync(path, 'r');
-  try {
-    readSync(file, start);
-  } finally {
-    closeSync(file);
-  }
+  using file = openFileNow(path, 'r');
+  readSync(file.fd, start);
   if (start.toString() !== PREFIX) return undefined;
   const { diagnosis, sources } = JSON.parse(readUserBytes(path).toString());
   if (diagnosis !== FORMAT_VERSION || !list(record(SOURCE))(sources)) {

@@ -1,7 +1,8 @@
 /** Exposes a file as a ByteSource. Reads are synchronous, so the caller must be able to block. */
 
-import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
+import { fstatSync, readSync } from 'node:fs';
 import type { ByteSource } from '../../include/etcd-files.ts';
+import { openFileNow } from '../base/open-file.ts';
 import { reportStartProgress } from '../base/start-progress.ts';
 import { corruptFileError } from './corruption.ts';
 
@@ -14,12 +15,8 @@ export async function withFile<T>(
   path: string,
   use: (file: ByteSource) => T | Promise<T>,
 ): Promise<T> {
-  const descriptor = openSync(path, 'r');
-  try {
-    return await use(createSource(descriptor, fstatSync(descriptor).size));
-  } finally {
-    closeSync(descriptor);
-  }
+  using descriptor = openFileNow(path, 'r');
+  return await use(createSource(descriptor.fd, fstatSync(descriptor.fd).size));
 }
 
 /**

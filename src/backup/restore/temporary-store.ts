@@ -5,7 +5,7 @@
  * killed during the load leaves only a directory without data.
  */
 
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempDisposableSync } from 'node:fs';
 import { join } from 'node:path';
 import { BackupError } from '../../../include/backup.ts';
 import type { Store } from '../../../include/kvstore.ts';
@@ -19,25 +19,21 @@ export type TemporaryStore = { readonly store: Store; readonly close: () => Prom
 
 /** Fills a store in `parent`, which is TMPDIR. @throws BackupError, and the errors of `fill` */
 export async function openTemporaryStore(fill: FillStore, parent: string): Promise<TemporaryStore> {
-  const directory = createDirectory(parent);
+  using directory = createDirectory(parent);
+  const incoming = await createUnnamedStore(directory.path);
+  const close = (): Promise<void> => incoming.close();
   try {
-    const incoming = await createUnnamedStore(directory);
-    const close = (): Promise<void> => incoming.close();
-    try {
-      const map = await fill(incoming, directory);
-      return { store: await openStore(locationOfMap(map, directory)), close };
-    } catch (cause) {
-      await close();
-      throw cause;
-    }
-  } finally {
-    rmSync(directory, { recursive: true, force: true });
+    const map = await fill(incoming, directory.path);
+    return { store: await openStore(locationOfMap(map, directory.path)), close };
+  } catch (cause) {
+    await close();
+    throw cause;
   }
 }
 
-function createDirectory(parent: string): string {
+function createDirectory(parent: string): Disposable & { readonly path: string } {
   try {
-    return mkdtempSync(join(parent, 'kvorum-restore-'));
+    return mkdtempDisposableSync(join(parent, 'kvorum-restore-'));
   } catch (cause) {
     const remedy = 'set TMPDIR to a writable directory with space for the whole store';
     throw new BackupError(`cannot restore into ${parent}: ${messageOf(cause)}; ${remedy}`);

@@ -124,15 +124,11 @@ export const command: Command = defineCommand({
 });
 
 async function runReporting(context: CommandContext, mirror: Mirror): Promise<void> {
-  const report = setInterval(() => {
+  using _report = setInterval(() => {
     context.terminal.write(`${mirror.writtenCount}\n`);
     context.terminal.flush();
   }, REPORT_MS);
-  try {
-    await untilInterrupted(context, (signal) => mirror.run(signal));
-  } finally {
-    clearInterval(report);
-  }
+  await untilInterrupted(context, (signal) => mirror.run(signal));
 }
 
 /** Reads the destination's TLS settings and login. The source's credentials are never reused. */

@@ -10,8 +10,8 @@
  * records that the scrub has passed, so that the totals at the end describe the newest state.
  */
 
-import { closeSync, openSync } from 'node:fs';
 import { type ScrubStep, TABLE_COUNT, type Table } from '../../../include/kvstore.ts';
+import { openFileNow } from '../../base/open-file.ts';
 import { compareBytes } from '../map/slabs.ts';
 import { CHECKSUM_BYTES, checksumOf } from './checksum.ts';
 import { addToSum, decodeSum, SUM_KEY } from './checksum-sum.ts';
@@ -155,10 +155,6 @@ function checkTotals({ trees, sum }: Catalog, found: Totals): void {
 }
 
 function withPages<T>(path: string, run: (pages: Pages) => T): T {
-  const file = openSync(path, 'r');
-  try {
-    return run(new Pages(file));
-  } finally {
-    closeSync(file);
-  }
+  using file = openFileNow(path, 'r');
+  return run(new Pages(file.fd));
 }

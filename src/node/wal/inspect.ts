@@ -1,8 +1,9 @@
 /** Reads a WAL as recovery does, but through read-only files: it repairs and removes nothing. */
 
-import { closeSync, existsSync, openSync, readdirSync, readSync } from 'node:fs';
+import { existsSync, openSync, readdirSync, readSync } from 'node:fs';
 import { join } from 'node:path';
 import { type SnapshotMeta, WAL_BLOCK_BYTES } from '../../../include/node.ts';
+import { openFileNow } from '../../base/open-file.ts';
 import { createSystemDisk, type Disk } from '../disk/disk.ts';
 import { type ExpectedLog, type Recovered, readShortestLog } from './recover.ts';
 import { decodeSegmentHeader, type LogOwner, ownerOf, segmentSequence } from './segment-header.ts';
@@ -34,12 +35,8 @@ export function inspectOwner(directory: string): LogOwner | undefined {
   if (name === undefined) return undefined;
   const path = join(directory, name);
   const header = Buffer.alloc(WAL_BLOCK_BYTES);
-  const file = openSync(path, 'r');
-  try {
-    readSync(file, header);
-  } finally {
-    closeSync(file);
-  }
+  using file = openFileNow(path, 'r');
+  readSync(file.fd, header);
   return decodeSegmentHeader(header, path, name, ownerOf(header));
 }
 

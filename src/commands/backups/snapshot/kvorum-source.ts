@@ -48,15 +48,11 @@ export async function checkSnapshot(path: string, onRead: OnRead = () => {}) {
 
 /** Reads and validates the snapshot's header and trailer. */
 async function readEnds(path: string) {
-  const file = await open(path, 'r');
-  try {
-    const { size: sizeBytes } = await file.stat();
-    const clusterId = decodeSnapshotHeader(await readAt(file, 0, SNAPSHOT_HEADER_BYTES));
-    const tail = await readAt(file, sizeBytes - SNAPSHOT_TRAILER_BYTES, SNAPSHOT_TRAILER_BYTES);
-    return { clusterId, sizeBytes, ...decodeSnapshotTrailer(tail, sizeBytes) };
-  } finally {
-    await file.close();
-  }
+  await using file = await open(path, 'r');
+  const { size: sizeBytes } = await file.stat();
+  const clusterId = decodeSnapshotHeader(await readAt(file, 0, SNAPSHOT_HEADER_BYTES));
+  const tail = await readAt(file, sizeBytes - SNAPSHOT_TRAILER_BYTES, SNAPSHOT_TRAILER_BYTES);
+  return { clusterId, sizeBytes, ...decodeSnapshotTrailer(tail, sizeBytes) };
 }
 
 async function* counted(

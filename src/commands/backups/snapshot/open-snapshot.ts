@@ -131,10 +131,6 @@ async function isEtcdFile(path: string): Promise<boolean> {
 }
 
 async function hasMagic(path: string, offset: number, magic: Buffer): Promise<boolean> {
-  const file = await open(path, 'r');
-  try {
-    return magic.equals(await readAt(file, offset, magic.length));
-  } finally {
-    await file.close();
-  }
+  await using file = await open(path, 'r');
+  return magic.equals(await readAt(file, offset, magic.length));
 }
