@@ -11,7 +11,7 @@ const CELL_TEXTS: Readonly<Record<Cell, string>> = {
   [Cell.HoldForUsers]: '**hold**',
   [Cell.HoldForData]: '**hold**',
   [Cell.Reject]: '**reject**',
-  [Cell.RejectLater]: '**reject**¹',
+  [Cell.RejectIfHeld]: 'serve¹',
 };
 
 const INTRODUCTION = `\
@@ -22,12 +22,11 @@ specific if it knows [what it waits for](../operate/disaster-recovery.md#why-a-m
 
 const RULES = `\
 A held request continues when the state ends. If that takes too long, it fails with \`NoLeader\`.
-If several states apply, the first one that holds or rejects a request decides, with two exceptions.
-A member that is \`stopping\` or has a \`conflict\` rejects whatever it would hold, and a
-\`corrupt\` one holds requests only until it knows its users. A request that is served can still
-fail for another reason, such as a missing permission.`;
+If several states apply, the first one that holds or rejects a request decides. A \`starting\` member is
+also \`catching-up\` unless it is \`corrupt\`. A request that is served can still fail. Writes, leases, \`control\`
+and linearizable reads need a leader, and a \`corrupt\` member fails a read instead of returning its keys.`;
 
-const FOOTNOTE = '¹ The member admits the request, which fails unless the state ends meanwhile.';
+const FOOTNOTE = '¹ The member rejects the request if another state would hold it.';
 
 /** Returns the text of member-states.md. */
 export function memberStatesPage(): string {

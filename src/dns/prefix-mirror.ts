@@ -9,11 +9,12 @@ import { DNS_KEY_BYTES_MAX } from '../../include/dns.ts';
 import { CLUSTER, EventKind, type KeyValue } from '../../include/kvstore.ts';
 import type { Log } from '../../include/log.ts';
 import { ErrorCode, FrameType, KvorumError } from '../../include/rpc.ts';
-import { hasCode, messageOf } from '../base/errors.ts';
+import { messageOf } from '../base/errors.ts';
 import { ResumableWatch, type WatchSink } from '../client/operations/resumable-watch.ts';
 import { rangeRequest, watchRequest } from '../client/requests/key-requests.ts';
 import { rangeAfter } from '../client/requests/range-cursor.ts';
 import type { MemberClient } from '../internal-client/member-client.ts';
+import { isIn } from '../model/admission-table.ts';
 import type { NamedEntry, Pair } from './entries.ts';
 import type { NameTable } from './name-table.ts';
 
@@ -72,9 +73,7 @@ export class PrefixMirror implements WatchSink {
   }
 
   /** Ends the watch and reloads the prefix, for example after a compaction. */
-  onFailed(cause?: unknown): void {
-    // A node that is corrupt or has a conflict ends its watches, with or without a quorum.
-    if (hasCode(cause, ErrorCode.CorruptCluster)) this.isLoaded = false;
+  onFailed(): void {
     this.#flow?.end(new KvorumError(ErrorCode.Stopped));
     this.#hasDroppedKeys = false;
     if (!this.#isClosed) void this.#load();
@@ -84,11 +83,16 @@ export class PrefixMirror implements WatchSink {
   async #load(): Promise<void> {
     const { node, table, prefix, log } = this.#options;
     try {
+      // A node that is corrupt or has a conflict ends its watches, and has this state.
+      if (this.isLoaded) {
+        const { state } = await node.requestLocal({ type: FrameType.Status });
+        if (isIn(state, 'corrupt')) this.isLoaded = false;
+      }
       table.keepOnly(prefix, await this.#read());
     } catch (cause) {
       const reason = messageOf(cause);
       log.debug('names cannot be read', { prefix, reason, againMs: RETRY_MS });
-      node.clock.after(RETRY_MS, () => this.onFailed(cause));
+      node.clock.after(RETRY_MS, () => this.onFailed());
       return;
     }
     if (this.#isClosed) return;

@@ -5,6 +5,7 @@
  *
  * States overlap: a new member that installs a snapshot is both `starting` and `installing`. The
  * first of them that holds or rejects a request then decides, so no state lifts another's guard.
+ * A request that is served still needs what its handler needs, such as a leader.
  */
 
 import {
@@ -22,12 +23,12 @@ export const Cell = {
   /** Its store may lack writes that clients have seen. */
   HoldForData: 'hold for data',
   Reject: 'reject',
-  /** It is admitted, and fails at a later step unless the state has ended by then. */
-  RejectLater: 'reject later',
+  /** It is rejected if a later state would hold it, because this member would never release it. */
+  RejectIfHeld: 'reject if held',
 } as const;
 export type Cell = (typeof Cell)[keyof typeof Cell];
 
-const { Serve: _, HoldForUsers: U, HoldForData: D, Reject: R, RejectLater: L } = Cell;
+const { Serve: _, HoldForUsers: U, HoldForData: D, Reject: R, RejectIfHeld: H } = Cell;
 
 /** One cell for each of STATE_NAMES. */
 type Row = CellsOf<typeof STATE_NAMES>;
@@ -48,29 +49,33 @@ const TABLE: Readonly<Record<RequestKind, Row>> = {
   //              |  |  |  |  |  |  |  |  |  |  leaderless
   // Writes and linearizable reads are authorized by a store that has caught up, so a starting
   // member admits them. One that awaits root would apply them before authentication is enabled.
-  write:         [R, R, R, _, _, _, _, R, R, _, L],
+  write:         [R, R, R, _, _, _, _, R, R, _, _],
   // If all members are corrupt, no other member could disarm an alarm.
-  'alarm-set':   [R, _, R, _, _, _, _, _, _, _, L],
+  'alarm-set':   [R, _, R, _, _, _, _, _, _, _, _],
   // A contradicted member accepts no more entries, so it would never reach the read index.
-  read:          [R, R, U, R, _, _, _, R, L, R, L],
-  'alarm-list':  [R, R, U, R, _, _, _, R, _, R, L],
-  'member-list': [R, R, _, R, _, _, _, R, _, R, L],
-  lease:         [R, _, U, _, _, _, _, _, _, _, L],
-  'stale-read':  [R, R, U, R, D, D, R, R, R, _, _],
+  read:          [R, R, U, R, _, _, _, R, _, R, _],
+  'alarm-list':  [R, R, U, R, _, _, _, R, _, R, _],
+  'member-list': [R, R, _, R, _, _, _, R, _, R, _],
+  lease:         [R, H, U, _, _, _, _, _, _, _, _],
+  // A starting member also catches up, unless it is corrupt, which its clients should learn.
+  'stale-read':  [R, R, U, R, _, D, R, R, R, _, _],
   // A restart would not help a member to catch up, so its liveness probe passes meanwhile.
   probe:         [R, R, _, _, _, _, R, R, R, _, _],
   local:         [R, _, _, _, _, _, R, _, _, _, _],
   watch:         [R, R, U, D, U, D, R, R, R, _, _],
-  query:         [R, _, U, D, U, D, R, _, _, _, _],
-  maintenance:   [R, _, U, _, U, _, R, _, _, _, _],
-  control:       [R, _, U, _, U, _, _, _, _, _, L],
+  query:         [R, H, U, D, U, D, R, _, _, _, _],
+  maintenance:   [R, H, U, _, U, _, R, _, _, _, _],
+  control:       [R, H, U, _, U, _, _, _, _, _, _],
   // A native client goes on anonymously, and logs in again once a request is denied.
   login:         [R, _, _, _, _, _, _, _, _, _, _],
   // `kvorum status`, `kvorum diagnose` and the probes need these in every state.
   status:        [_, _, _, _, _, _, R, _, _, _, _],
-  observe:       [_, _, U, _, U, _, R, _, _, _, _],
-  log:           [_, _, U, _, U, _, _, _, _, _, _],
+  observe:       [H, H, U, _, U, _, R, _, _, _, _],
+  log:           [H, H, U, _, U, _, _, _, _, _, _],
 };
+
+/** The states that only lack users. The server's own requests need none, and pass them. */
+export const PASSED_BY_SERVER: readonly StateName[] = ['awaiting-root', 'starting'];
 
 /** The requests of each kind, as the manual lists them. */
 export const REQUEST_KINDS: Readonly<Record<RequestKind, string>> = {

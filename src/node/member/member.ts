@@ -52,7 +52,7 @@ import { ReadServer } from '../read/read-server.ts';
 import { describeWithUnreachable, redirect } from '../respond/redirect.ts';
 import { NO_FLOW_CONTROL, type Responder } from '../respond/responder.ts';
 import { SnapshotWait } from '../snapshots/snapshot-wait.ts';
-import { type MemberFacts, STATES } from '../standing/member-state.ts';
+import { type MemberFacts, rejectionBy } from '../standing/member-state.ts';
 import { type Applying, createApplying } from './applying.ts';
 import { type Background, createBackground } from './background.ts';
 import { type Cluster, createCluster } from './cluster.ts';
@@ -177,7 +177,7 @@ export class Member implements MemberLoop {
         v2Clock: writes.v2Clock,
         header: this.header,
         redirect: this.redirect,
-        isCorrupt: () => this.isCorrupt,
+        checkIntact: (kind) => rejectionBy('corrupt', this.facts, kind)?.code ?? 0,
         alarms: () => background.maintenance.clusterAlarms,
         listMembers: (responder, id) => cluster.membership.listMembers(responder, id),
         propose: (responder, id, command) =>
@@ -255,7 +255,8 @@ export class Member implements MemberLoop {
 
   /** Repeats a check of admission, because the member may become corrupt while a write waits. */
   #checkIntact({ type }: Command | OnceCommand): ErrorCode | 0 {
-    return this.isCorrupt && type !== FrameType.AlarmSet ? ErrorCode.CorruptCluster : 0;
+    const kind = type === FrameType.AlarmSet ? 'alarm-set' : 'write';
+    return rejectionBy('corrupt', this.facts, kind)?.code ?? 0;
   }
 
   /** Returns whether the store may be used now. */
@@ -577,8 +578,9 @@ export class Member implements MemberLoop {
       this.latency.recordWriteTimeout(proposal, nowMs);
       timeOut(proposal);
     });
-    if (this.snapshotWait.isLong) {
-      const { code, detail } = STATES['receiving-snapshot'].error;
+    const rejection = rejectionBy('receiving-snapshot', this.facts, 'read');
+    if (rejection !== undefined) {
+      const { code, detail } = rejection;
       this.reads.expire(Number.POSITIVE_INFINITY, ({ responder, id }) =>
         responder.reject(id, code, detail),
       );
@@ -610,9 +612,10 @@ export class Member implements MemberLoop {
       reject: (_id, code) => onDone(code),
       redirect: () => onDone(ErrorCode.NoLeader),
     };
-    if (this.isStopped) return onDone(ErrorCode.Stopped);
-    // A contradicted member accepts no more entries, so it would never reach the read index.
-    if (this.raft.isContradicted) return onDone(ErrorCode.CorruptCluster);
+    const rejection =
+      rejectionBy('stopping', this.facts, 'alarm-list') ??
+      rejectionBy('contradicted', this.facts, 'alarm-list');
+    if (rejection !== undefined) return onDone(rejection.code);
     if (this.reads.count >= READS_WAITING_MAX) return onDone(ErrorCode.TooManyRequests);
     const request = { type: FrameType.AlarmList };
     const receivedMs = this.options.clock.nowMs();

@@ -19,7 +19,7 @@ import {
   type V2Response,
 } from '../../../include/kvstore.ts';
 import { type MemoryBudget, SMALL_MESSAGE_BYTES } from '../../../include/memory.ts';
-import { RANGE_BYTES_MAX } from '../../../include/node.ts';
+import { RANGE_BYTES_MAX, type RequestKind } from '../../../include/node.ts';
 import {
   ErrorCode,
   FrameType,
@@ -58,8 +58,8 @@ export type ReadContext = {
   readonly v2Clock: Pick<V2Clock, 'now'>;
   /** Returns a reply header for a revision. */
   readonly header: (revision: number) => ReplyHeader;
-  /** Returns whether this member's data is known to be corrupt. */
-  readonly isCorrupt: () => boolean;
+  /** Returns the error with which the state `corrupt` rejects a kind of request now, or 0. */
+  readonly checkIntact: (kind: RequestKind) => ErrorCode | 0;
   /** Returns the raised alarms, including those known only to this member. */
   readonly alarms: () => readonly ReportedAlarm[];
   /** Responds with the member list. */
@@ -84,9 +84,9 @@ export function serveRead(member: ReadContext, read: Read, round: Round | undefi
   const readsKeys = request.type !== FrameType.MemberList && request.type !== FrameType.AlarmList;
   // A halted store applies nothing, so only this member's alarms are still up to date.
   const isStale = store.isHalted() && request.type !== FrameType.AlarmList;
-  if ((readsKeys || isStale) && member.isCorrupt())
-    return responder.reject(id, ErrorCode.CorruptCluster, undefined);
-  const denial = checkRead(store, read);
+  // From here on, a linearizable read relies on the local store as a stale one does.
+  const kind = readsKeys || isStale ? 'stale-read' : 'local';
+  const denial = member.checkIntact(kind) || checkRead(store, read);
   if (denial !== 0) return responder.reject(id, denial, undefined);
   switch (request.type) {
     case FrameType.Range:
@@ -339,7 +339,6 @@ function describeLimit({ request }: Read, memory: MemoryBudget): string | undefi
 
 /** Responds with the ids of the leases in the local store whose keys the principal may read. */
 export function serveLeaseList(member: ReadContext, responder: Responder, id: number): void {
-  if (member.isCorrupt()) return responder.reject(id, ErrorCode.CorruptCluster, undefined);
   const { store, longReads } = member;
   const { auth } = store;
   const { principal } = responder;

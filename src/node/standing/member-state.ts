@@ -11,7 +11,7 @@ import {
   type StateName,
 } from '../../../include/node.ts';
 import { ERRORS, ErrorCode } from '../../../include/rpc.ts';
-import { Cell, cellOf, isHold, REQUEST_KINDS } from '../../model/admission-table.ts';
+import { Cell, cellOf, PASSED_BY_SERVER, REQUEST_KINDS } from '../../model/admission-table.ts';
 import { CONFLICT_REMEDY } from './conflicts.ts';
 import { WAITS, type Wait } from './waits.ts';
 
@@ -154,9 +154,11 @@ export function stateOf(facts: MemberFacts, wait?: Wait): MemberState | undefine
 const GUARDS = new Map(
   (Object.keys(REQUEST_KINDS) as RequestKind[]).map((kind) => [
     kind,
-    STATE_NAMES.map((name) => ({ name, cell: cellOf(name, kind), ...STATES[name] })).filter(
-      ({ cell }) => cell === Cell.Reject || isHold(cell),
-    ),
+    STATE_NAMES.map((name) => ({
+      ...STATES[name],
+      cell: cellOf(name, kind),
+      isPassedByServer: PASSED_BY_SERVER.includes(name),
+    })).filter(({ cell }) => cell !== Cell.Serve),
   ]),
 );
 
@@ -166,14 +168,25 @@ const GUARDS = new Map(
  * @param isOwn the server itself makes the request, and needs no users to be authorized
  */
 export function verdictOf(facts: MemberFacts, kind: RequestKind, isOwn: boolean): Verdict {
-  for (const { name, cell, applies, error } of GUARDS.get(kind)!) {
-    if (!applies(facts) || (isOwn && (name === 'awaiting-root' || name === 'starting'))) continue;
-    if (!isHold(cell)) return error;
-    // A member that gets no further would never release the request.
-    if (facts.isStopped) return STATES.stopping.error;
-    if (facts.hasConflict) return STATES.conflict.error;
-    // A corrupt member may never catch up, and its clients should learn why.
-    if (cell === Cell.HoldForUsers || !facts.isCorrupt) return cell;
+  let ifHeld: Rejection | undefined;
+  for (const { cell, applies, error, isPassedByServer } of GUARDS.get(kind)!) {
+    if (!applies(facts) || (isOwn && isPassedByServer)) continue;
+    if (cell === Cell.Reject) return error;
+    if (cell !== Cell.RejectIfHeld) return ifHeld ?? cell;
+    ifHeld ??= error;
   }
   return Cell.Serve;
+}
+
+/**
+ * Returns the error with which one state rejects a kind of request, if the member is in that state.
+ * It may have entered it since it admitted the request.
+ */
+export function rejectionBy(
+  name: StateName,
+  facts: MemberFacts,
+  kind: RequestKind,
+): Rejection | undefined {
+  const { applies, error } = STATES[name];
+  return applies(facts) && cellOf(name, kind) === Cell.Reject ? error : undefined;
 }

@@ -54,7 +54,7 @@ function memberOf(store: Store, longReads: LongReads): ReadContext {
       propose: () => false,
     }),
     header: (revision) => ({ clusterId: 1n, nodeId: 1, revision, term: 1 }),
-    isCorrupt: () => false,
+    checkIntact: () => 0,
     alarms: () => [],
     listMembers: nothing,
     redirect: nothing,
