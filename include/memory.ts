@@ -108,13 +108,13 @@ export const MEMORY_PAIR_BYTES = 256;
  * Bytes below its memory limit from which a member slows down heavy
  * writers and maintenance. They absorb the garbage and the requests that are already on their way.
  */
-export const MEMORY_SPARE_BYTES: number = 128 * MIB;
+export const MEMORY_LOW_BYTES: number = 128 * MIB;
 
 /**
  * Bytes of memory that must stay free when a gateway delivers a large revision to a watch.
  * Otherwise it cancels the watch.
  */
-export const REVISION_SPARE_BYTES: number = 48 * MIB;
+export const REVISION_FREE_BYTES_MIN: number = 48 * MIB;
 
 /** The memory of one watch in a gateway, in bytes. */
 export const GATEWAY_WATCH_BYTES = 2_048;
@@ -123,7 +123,7 @@ export const GATEWAY_WATCH_BYTES = 2_048;
  * Bytes of memory that must be free for a further watch on the client port, once the gateway's
  * watches exceed WATCHES_BYTES_MAX. Otherwise it fails with TooManyWatches.
  */
-export const WATCHES_SPARE_BYTES: number = 96 * MIB;
+export const WATCHES_FREE_BYTES_MIN: number = 96 * MIB;
 
 /** Client connections per port that are accepted however little memory is free. */
 export const CONNECTIONS_UNCHECKED = 1_000;
@@ -133,7 +133,7 @@ export const CONNECTIONS_UNCHECKED = 1_000;
  * CONNECTIONS_UNCHECKED. With TLS, TLS_GROWTH_BYTES for each open one must be free too.
  * Otherwise it is refused with TooManyConnections.
  */
-export const CONNECTIONS_SPARE_BYTES: number = 64 * MIB;
+export const CONNECTIONS_FREE_BYTES_MIN: number = 64 * MIB;
 
 /** Bytes by which an idle TLS connection can grow when it is sent its first large response. */
 export const TLS_GROWTH_BYTES: number = 32 * 1024;

@@ -4,10 +4,10 @@
  * them rarer, at the cost of the garbage that piles up.
  *
  * The ballast follows the load. It gains a block when full collections come too often, and loses
- * one when they are rare. It is spare memory, so a quiet server has none.
+ * one when they are rare. It is droppable memory, so a quiet server has none.
  */
 
-import { Spare } from './spare-memory.ts';
+import { Droppable } from './droppable-memory.ts';
 
 /** The size of a block. */
 export const BALLAST_BLOCK_BYTES: number = 64 * 1024 * 1024;
@@ -18,7 +18,7 @@ export const COLLECTION_GAP_MS_MIN = 4_000;
 /** Full collections that are further apart than this remove a block. */
 export const COLLECTION_GAP_MS_MAX: number = 4 * COLLECTION_GAP_MS_MIN;
 
-const blocks: Spare<ArrayBuffer[]> = new Spare(() => []);
+const blocks: Droppable<ArrayBuffer[]> = new Droppable(() => []);
 
 /** Returns the size of this thread's ballast. */
 export function ballastBytes(): number {

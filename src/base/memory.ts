@@ -24,6 +24,7 @@ import {
 import { LOG_KEPT_BYTES_MAX, RANGE_BYTES_MAX, WAL_KEPT_BYTES_MAX } from '../../include/node.ts';
 import { CLIENTS_QUEUED_BYTES_MAX } from '../../include/rpc.ts';
 import { cgroupLimitBytes } from './cgroup-limit.ts';
+import { anonymousBytes } from './memory-use.ts';
 
 const WEIGHTS_TOTAL = Object.values(MEMORY_WEIGHTS).reduce((sum, weight) => sum + weight, 0);
 
@@ -103,6 +104,18 @@ let detectedHighBytes: number | undefined;
 export function detectMemoryBytes(): number {
   detectedBytes ??= Math.min(cgroupLimitBytes('max'), totalmem());
   return detectedBytes;
+}
+
+/**
+ * Returns the free memory: how far the process may still grow. It may be negative.
+ * @param limitBytes counts only if it is below the detected memory
+ * @param usedBytes an earlier result of `anonymousBytes`
+ */
+export function freeMemoryBytes(
+  limitBytes: number = Number.POSITIVE_INFINITY,
+  usedBytes: number = anonymousBytes(),
+): number {
+  return Math.min(limitBytes, detectMemoryBytes()) - usedBytes;
 }
 
 function detectHighBytes(): number {

@@ -25,8 +25,7 @@ import {
 } from '../../include/node.ts';
 import { ErrorCode, KvorumError, PROTOCOL_VERSION } from '../../include/rpc.ts';
 import { hasCode, messageOf } from '../base/errors.ts';
-import { detectMemoryBytes, memoryBudget } from '../base/memory.ts';
-import { anonymousBytes } from '../base/memory-use.ts';
+import { freeMemoryBytes, memoryBudget } from '../base/memory.ts';
 import { createRandom, generateSeed, type Random } from '../base/random.ts';
 import { createLmdbLocation, storeFileOf } from '../kvstore/lmdb/store-directory.ts';
 import { STORE_LIMITS } from '../kvstore/state/store-state.ts';
@@ -185,7 +184,7 @@ async function openNetwork(
 
 /** Returns the member options that watch the free disk space and memory. */
 function resourceMeters(
-  { disk: { measureSpace }, measureSpareBytes }: NodeMachine,
+  { disk: { measureSpace }, measureFreeBytes }: NodeMachine,
   { directory, diskRetry, store }: NodeStorage,
   { raft, clock, log }: NodeOptions & Pick<MemberOptions, 'raft'>,
 ): Pick<MemberOptions, 'isDiskFull' | 'space' | 'pressure'> {
@@ -194,7 +193,7 @@ function resourceMeters(
   return {
     isDiskFull: () => diskRetry.isFull,
     space: new DiskSpace({ raft, store, clock, log, measure }),
-    pressure: new MemoryPressure(measureSpareBytes, clock, log),
+    pressure: new MemoryPressure(measureFreeBytes, clock, log),
   };
 }
 
@@ -267,7 +266,6 @@ function listenAddressOf(options: NodeOptions, { roster }: Configuration): Membe
 function createMachine({ limits, maintenance }: NodeOptions): NodeMachine {
   const verifyMs = maintenance?.scrubMs === 0 ? undefined : START_VERIFY_MS;
   const { pacedBytes, responseBytesMax, responsePairsMax, watchesBytesMax } = memoryBudget(limits);
-  const limitBytes = Math.min(pacedBytes, detectMemoryBytes());
   const storeLimits = { ...STORE_LIMITS, responseBytesMax, responsePairsMax, watchesBytesMax };
   return {
     random: createRandom(generateSeed()),
@@ -279,7 +277,7 @@ function createMachine({ limits, maintenance }: NodeOptions): NodeMachine {
         storeLimits,
       ),
     openStream: openTcp,
-    measureSpareBytes: () => limitBytes - anonymousBytes(),
+    measureFreeBytes: () => freeMemoryBytes(pacedBytes),
     measureRuntime,
   };
 }

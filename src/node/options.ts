@@ -126,7 +126,7 @@ export type NodeMachine = {
   /** Dials another member. */
   readonly openStream: OpenStream;
   /** Returns the memory that the process may still take. */
-  readonly measureSpareBytes: () => number;
+  readonly measureFreeBytes: () => number;
   /** Starts collecting runtime metrics. */
   readonly measureRuntime: () => RuntimeMeter;
 };

@@ -207,9 +207,9 @@ export class Outboxes extends UnreadBudget {
     return mostBytes;
   }
 
-  /** Returns how much of a range to read now: without spare memory, only a small page. */
+  /** Returns how much of a range to read now: without read-ahead memory, only a small page. */
   pageBytes(wantedBytes: number = STREAM_PAGE_BYTES): number {
-    return this.hasSpare ? wantedBytes : PAGED_RESPONSE_BYTES;
+    return this.canReadAhead ? wantedBytes : PAGED_RESPONSE_BYTES;
   }
 
   /** Returns whether there is room for a write's response. If not, stalled clients make room. */

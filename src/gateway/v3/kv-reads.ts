@@ -23,16 +23,16 @@ export function serveRange(node: NodeClient, range: RangeRequest, call: Call<Ran
   const onReply = (reply: RangeReply): void => {
     const isCut = reply.more && extentOf(reply).pairCount !== range.limit;
     const sizeBytes = listBytes({ type, body: reply });
-    const { hasSpare } = outbox.all;
-    if (isCut && hasSpare) new PagedResponse(node, call).resume(range, reply).catch(fail);
-    else if (isCut || (sizeBytes > SLICE_BYTES && !hasSpare)) inPages(node, range, call);
+    const { canReadAhead } = outbox.all;
+    if (isCut && canReadAhead) new PagedResponse(node, call).resume(range, reply).catch(fail);
+    else if (isCut || (sizeBytes > SLICE_BYTES && !canReadAhead)) inPages(node, range, call);
     else if (outbox.hasRoom(sizeBytes)) send(reply);
     else node.read({ type, body: range }, send, fail, call);
   };
   if (range.rangeEnd.length === 0) return node.send({ type, body: range }, onReply, fail, call);
   const list = {
     type,
-    // The size is decided when the list leaves its queue. Four such reads fill the spare memory.
+    // The size is decided when the list leaves its queue. Four such reads fill read-ahead memory.
     get body(): RangeRequest {
       return { ...range, pageBytes: outbox.all.pageBytes(Math.floor(outbox.all.bytesMax / 8)) };
     },

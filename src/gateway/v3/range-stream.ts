@@ -48,7 +48,7 @@ export async function streamRange(
       return call.end(OK);
     }
     // If the client has taken the earlier pages, the node reads the next while this one is sent.
-    const isClientBehind = call.queuedBytes > 0 || !outbox.all.hasSpare;
+    const isClientBehind = call.queuedBytes > 0 || !outbox.all.canReadAhead;
     sendPage(node, call, rangeResponse(undefined, { kvs, more: false, count: 0 }), messages);
     if (isClientBehind) await drained(call);
     if (call.isEnded) return;

@@ -221,7 +221,7 @@ export class ServedWatch implements WatchSink {
       return;
     }
     this.#dropClaim();
-    if (this.#outbox.all.hasSpare || this.#owner.areQueued(events)) this.#send(events);
+    if (this.#outbox.all.canReadAhead || this.#owner.areQueued(events)) this.#send(events);
     else if (!this.#sendWhileRoom(events)) return;
     if (this.#owner.backlog() === Backlog.Small) return;
     this.#reportPaused();

@@ -15,12 +15,12 @@ import type { WatchEvent } from '../../../include/kvstore.ts';
 import {
   GATEWAY_WATCH_BYTES,
   type MemoryBudget,
-  REVISION_SPARE_BYTES,
+  REVISION_FREE_BYTES_MIN,
   REVISION_UNCHECKED_BYTES,
-  WATCHES_SPARE_BYTES,
+  WATCHES_FREE_BYTES_MIN,
 } from '../../../include/memory.ts';
 import { checkMemory, collectGarbage } from '../../base/garbage.ts';
-import { detectMemoryBytes } from '../../base/memory.ts';
+import { freeMemoryBytes } from '../../base/memory.ts';
 import { anonymousBytes } from '../../base/memory-use.ts';
 import { payloadBytes } from '../../model/event-size.ts';
 
@@ -85,10 +85,10 @@ export class LargeRevision {
 
   #fits(encodedBytes: number, objectBytes: number, usage: Usage): boolean {
     const neededBytes = this.#neededBytes(encodedBytes);
-    const freeBytes = this.#limitBytes(encodedBytes) - usage.usedBytes;
+    const freeBytes = freeMemoryBytes(this.#limitBytes(encodedBytes), usage.usedBytes);
     return (
-      neededBytes + REVISION_SPARE_BYTES <= freeBytes &&
-      (this.#isJson ? neededBytes : objectBytes) + REVISION_SPARE_BYTES <= usage.heapFreeBytes
+      neededBytes + REVISION_FREE_BYTES_MIN <= freeBytes &&
+      (this.#isJson ? neededBytes : objectBytes) + REVISION_FREE_BYTES_MIN <= usage.heapFreeBytes
     );
   }
 
@@ -99,8 +99,7 @@ export class LargeRevision {
   /** A process may exceed --memory-limit-bytes, which always leaves room for one response. */
   #limitBytes(encodedBytes: number): number {
     const { memoryBytes, responseBytesMax } = this.#memory;
-    const detectedBytes = detectMemoryBytes();
-    return encodedBytes <= responseBytesMax ? detectedBytes : Math.min(memoryBytes, detectedBytes);
+    return encodedBytes <= responseBytesMax ? Number.POSITIVE_INFINITY : memoryBytes;
   }
 }
 
@@ -126,8 +125,8 @@ export class WatchLimit {
     const { memoryBytes, watchesBytesMax } = this.#memory;
     if (this.#countWatches() * GATEWAY_WATCH_BYTES <= watchesBytesMax) return;
     const { usedBytes, heapFreeBytes } = measure();
-    const freeBytes = Math.min(memoryBytes, detectMemoryBytes()) - usedBytes;
-    this.isReached = Math.min(freeBytes, heapFreeBytes) < WATCHES_SPARE_BYTES;
+    const freeBytes = freeMemoryBytes(memoryBytes, usedBytes);
+    this.isReached = Math.min(freeBytes, heapFreeBytes) < WATCHES_FREE_BYTES_MIN;
   }
 }
 

@@ -11,7 +11,7 @@
 
 import { type FileHandle, open } from 'node:fs/promises';
 import { FetchFor, type ScanBounds } from '../../../include/kvstore.ts';
-import { Spare } from '../../base/spare-memory.ts';
+import { Droppable } from '../../base/droppable-memory.ts';
 import { queueRead } from './fetch-queue.ts';
 import {
   CorruptPageError,
@@ -40,7 +40,7 @@ const LEAVES_MAX = 48;
 type Extent = { readonly first: number; count: number };
 
 /** Receives the pages that are only wanted in the page cache. Its contents are never used. */
-const sink: Spare<Buffer> = new Spare(() => Buffer.allocUnsafeSlow(READ_BYTES_MAX));
+const sink: Droppable<Buffer> = new Droppable(() => Buffer.allocUnsafeSlow(READ_BYTES_MAX));
 
 /**
  * Fetches about `bytesMax` of a tree's records within bounds. Never rejects.

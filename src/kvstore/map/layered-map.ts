@@ -21,7 +21,7 @@ import {
   type VisitPair,
 } from '../../../include/kvstore.ts';
 import { assert } from '../../base/assert.ts';
-import { Spare } from '../../base/spare-memory.ts';
+import { Droppable } from '../../base/droppable-memory.ts';
 import type { MapBase } from './base.ts';
 import { boundsOfWhole, getLong, hasLongKeys, isLong, writeLong } from './long-keys.ts';
 import { Overlay } from './overlay.ts';
@@ -82,7 +82,7 @@ class LayeredMap {
   #active = new Overlay(this.#slabs);
   #frozen: Overlay | undefined;
   /** At most one empty overlay, to be reused as the next active one. */
-  readonly #spare: Spare<Overlay[]> = new Spare(() => []);
+  readonly #spare: Droppable<Overlay[]> = new Droppable(() => []);
   /** The flush in flight. A failed flush is never cleared. */
   #flushing: Promise<void> | undefined;
   /** Whether the base has long keys; undefined if not checked since the last commit. */

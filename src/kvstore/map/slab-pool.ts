@@ -6,7 +6,7 @@
  * large records are split to fit into slabs (slabs.ts).
  */
 
-import { Spare } from '../../base/spare-memory.ts';
+import { Droppable } from '../../base/droppable-memory.ts';
 
 /** Size of a slab: about 600 writes of 256 bytes. */
 export const SLAB_BYTES = 256 * 1024;
@@ -23,7 +23,7 @@ export type Slab = {
 
 /** The slabs of a map that are not in use. */
 export class SlabPool {
-  readonly #free: Spare<Slab[]> = new Spare(() => []);
+  readonly #free: Droppable<Slab[]> = new Droppable(() => []);
   /** The low-water mark of the free list, and the overlays released, since the last trim. */
   #leastFree = 0;
   #overlayCount = 0;

@@ -24,7 +24,7 @@ import {
 } from '../../../include/kvstore.ts';
 import { RANGE_BYTES_MAX } from '../../../include/node.ts';
 import { assert } from '../../base/assert.ts';
-import { Spare } from '../../base/spare-memory.ts';
+import { Droppable } from '../../base/droppable-memory.ts';
 import {
   decodeConfiguration,
   encodeConfiguration,
@@ -55,7 +55,7 @@ export type StoreState = {
   readonly map: ByteMap;
   readonly arena: Arena;
   /** Cache of the values that range reads fetched. */
-  readonly valueCache: Spare<ValueCache>;
+  readonly valueCache: Droppable<ValueCache>;
   /** Cache of the remaining key counts of paginated lists. */
   readonly counts: CountCache;
   readonly holds: RevisionHolds;
@@ -206,7 +206,7 @@ export function loadState(
   return {
     map,
     arena: new Arena({ keepsLarge: true, reusesShort: true }),
-    valueCache: new Spare(() => new ValueCache()),
+    valueCache: new Droppable(() => new ValueCache()),
     counts: new CountCache(),
     holds: new RevisionHolds(),
     revision: 1,

@@ -10,7 +10,7 @@ import type { Log } from '../../../include/log.ts';
 import {
   LARGE_TASK_WAIT_MS_MAX,
   MEMORY_CHECK_MS,
-  MEMORY_SPARE_BYTES,
+  MEMORY_LOW_BYTES,
 } from '../../../include/memory.ts';
 import { type Clock, sleep } from '../../base/clock.ts';
 import { checkMemory } from '../../base/garbage.ts';
@@ -24,9 +24,9 @@ const CHECK_MS_MAX = 2_000;
 /** A process is assumed to grow no faster than this, so one far from its limit measures rarely. */
 const GROWTH_BYTES_PER_MS_MAX = 1024 * 1024;
 
-/** Watches the spare memory of one member's process. */
+/** Watches the free memory of one member's process. */
 export class MemoryPressure {
-  readonly #measureSpareBytes: () => number;
+  readonly #measureFreeBytes: () => number;
   readonly #clock: Pick<Clock, 'nowMs' | 'after'>;
   readonly #log: Log;
   #isHigh = false;
@@ -34,13 +34,13 @@ export class MemoryPressure {
   #warnedMs = Number.NEGATIVE_INFINITY;
   #runningCount = 0;
 
-  constructor(measureSpareBytes: () => number, clock: Pick<Clock, 'nowMs' | 'after'>, log: Log) {
-    this.#measureSpareBytes = measureSpareBytes;
+  constructor(measureFreeBytes: () => number, clock: Pick<Clock, 'nowMs' | 'after'>, log: Log) {
+    this.#measureFreeBytes = measureFreeBytes;
     this.#clock = clock;
     this.#log = log;
   }
 
-  /** Whether less than MEMORY_SPARE_BYTES is left. */
+  /** Whether less than MEMORY_LOW_BYTES is left. */
   get isHigh(): boolean {
     this.check();
     return this.#isHigh;
@@ -50,16 +50,16 @@ export class MemoryPressure {
   check(): void {
     const nowMs = this.#clock.nowMs();
     if (nowMs < this.#dueMs) return;
-    const spareBytes = this.#measureSpareBytes();
-    const safeMs = (spareBytes - MEMORY_SPARE_BYTES) / GROWTH_BYTES_PER_MS_MAX;
+    const freeBytes = this.#measureFreeBytes();
+    const safeMs = (freeBytes - MEMORY_LOW_BYTES) / GROWTH_BYTES_PER_MS_MAX;
     this.#dueMs = nowMs + Math.min(Math.max(MEMORY_CHECK_MS, safeMs), CHECK_MS_MAX);
-    this.#isHigh = spareBytes < MEMORY_SPARE_BYTES;
+    this.#isHigh = freeBytes < MEMORY_LOW_BYTES;
     if (!this.#isHigh) return;
     checkMemory();
     if (nowMs - this.#warnedMs < WARNING_MS) return;
     this.#warnedMs = nowMs;
     const remedy = 'raise the memory limit; until then, heavy writes and maintenance are slower';
-    this.#log.warn('memory low', { spareBytes, remedy });
+    this.#log.warn('memory low', { spareBytes: freeBytes, remedy });
   }
 
   /** Runs a snapshot or a defragmentation. Under pressure, it first waits for the others to end. */

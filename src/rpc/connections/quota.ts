@@ -1,18 +1,18 @@
 /**
  * Limits the number of connections, in total and per address, so that one client that keeps opening
  * connections cannot lock out the others, or use up the member's memory. What a connection takes
- * depends on its protocol and on TLS, so the memory that is really free decides.
+ * depends on its protocol and on TLS, so the memory that is really free decides. A process may
+ * exceed --memory-limit-bytes, so that setting locks no client out.
  */
 
 import {
-  CONNECTIONS_SPARE_BYTES,
+  CONNECTIONS_FREE_BYTES_MIN,
   CONNECTIONS_UNCHECKED,
   TLS_GROWTH_BYTES,
 } from '../../../include/memory.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import { checkMemory } from '../../base/garbage.ts';
-import { detectMemoryBytes } from '../../base/memory.ts';
-import { anonymousBytes } from '../../base/memory-use.ts';
+import { freeMemoryBytes } from '../../base/memory.ts';
 
 /** The maximum number of connections, in total and per remote address. */
 export type ConnectionsMax = {
@@ -32,16 +32,16 @@ export type ConnectionCounts = {
 export class ConnectionQuota {
   readonly #max: ConnectionsMax;
   readonly #counts: ConnectionCounts;
-  readonly #measureSpareBytes: () => number;
+  readonly #measureFreeBytes: () => number;
 
   constructor(
     max: ConnectionsMax,
     counts: ConnectionCounts = new LocalCounts(),
-    measureSpareBytes: () => number = () => detectMemoryBytes() - anonymousBytes(),
+    measureFreeBytes: () => number = freeMemoryBytes,
   ) {
     this.#max = max;
     this.#counts = counts;
-    this.#measureSpareBytes = measureSpareBytes;
+    this.#measureFreeBytes = measureFreeBytes;
   }
 
   /**
@@ -79,7 +79,7 @@ export class ConnectionQuota {
     const growthBytes = isSecure ? now.inAll * TLS_GROWTH_BYTES : 0;
     // Garbage counts as used.
     checkMemory(growthBytes);
-    if (this.#measureSpareBytes() < CONNECTIONS_SPARE_BYTES + growthBytes) {
+    if (this.#measureFreeBytes() < CONNECTIONS_FREE_BYTES_MIN + growthBytes) {
       const remedy = 'reuse connections, or give the member more memory';
       return `this node has no memory for more than ${now.inAll - 1} connections: ${remedy}`;
     }

@@ -3,7 +3,7 @@
  * enters memory only if there is room for it. In multiples of the limit, and without one large
  * backlog, there is room
  *
- *   up to 1/2    for data that is read ahead of its client (spare memory);
+ *   up to 1/2    for data that is read ahead of its client (read-ahead memory);
  *   up to 1      for a large message on a connection that holds others;
  *   up to 5/4    for a message that takes its connection beyond STREAM_QUEUED_BYTES_MAX;
  *   up to 3/2    for any other message;
@@ -22,7 +22,7 @@ export const OVERFULL_MULTIPLE = 2;
 /** A new message counts as at most this fraction of the limit, so that one of any size fits. */
 export const LARGE_FRACTION: number = 1 / 4;
 
-/** Without spare memory, a stream runs ahead by this fraction of what is left of the limit. */
+/** Without read-ahead memory, a stream runs ahead by this fraction of what is left of the limit. */
 const STREAM_FRACTION = 1 / 32;
 
 /** The unread bytes of one port's clients. A subclass counts them. */
@@ -37,17 +37,17 @@ export abstract class UnreadBudget {
   }
 
   /** The memory in which data may be read ahead of clients. It may be negative. */
-  get spareBytes(): number {
+  get readAheadBytes(): number {
     return this.bytesMax / 2 - this.usedBytes;
   }
 
-  get hasSpare(): boolean {
-    return this.spareBytes >= 0;
+  get canReadAhead(): boolean {
+    return this.readAheadBytes >= 0;
   }
 
   /** The backlog at which an open-ended stream must pause. */
   get streamBytesMax(): number {
-    if (this.hasSpare) return STREAM_QUEUED_BYTES_MAX;
+    if (this.canReadAhead) return STREAM_QUEUED_BYTES_MAX;
     const shareBytes = (this.bytesMax - this.usedBytes) * STREAM_FRACTION;
     return Math.min(STREAM_QUEUED_BYTES_MAX, Math.max(SMALL_MESSAGE_BYTES, shareBytes));
   }

@@ -45,7 +45,7 @@ export class UnreadReplies extends UnreadBudget {
     this.#last = connection;
     this.track(connection);
     // A native connection is one stream.
-    if (!this.hasSpare && queuedBytes > this.streamBytesMax) return false;
+    if (!this.canReadAhead && queuedBytes > this.streamBytesMax) return false;
     const hasRoom = this.admits(queuedBytes, sizeBytes);
     this.#isAwaited ||= !hasRoom;
     return hasRoom;

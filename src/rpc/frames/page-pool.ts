@@ -8,7 +8,7 @@
  * Releasing is optional: a buffer whose owner does not release it is garbage like any other.
  */
 
-import { Spare } from '../../base/spare-memory.ts';
+import { Droppable } from '../../base/droppable-memory.ts';
 
 /** Smaller buffers are not pooled. */
 export const PAGE_BYTES_MIN: number = 64 * 1024;
@@ -22,7 +22,7 @@ type Free = { readonly buffers: ArrayBufferLike[]; sizeBytes: number };
 /** The buffers of one gateway thread. */
 export class PagePool {
   readonly #freeBytesMax: number;
-  readonly #free: Spare<Free> = new Spare<Free>(() => ({ buffers: [], sizeBytes: 0 }));
+  readonly #free: Droppable<Free> = new Droppable<Free>(() => ({ buffers: [], sizeBytes: 0 }));
   readonly #taken: WeakSet<ArrayBufferLike> = new WeakSet();
 
   /** @param freeBytesMax beyond this, the buffers that have been free for longest are dropped */

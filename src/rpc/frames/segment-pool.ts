@@ -8,7 +8,7 @@
  */
 
 import { assert } from '../../base/assert.ts';
-import { Spare } from '../../base/spare-memory.ts';
+import { Droppable } from '../../base/droppable-memory.ts';
 
 /** A buffer being filled; `view` covers the same memory. */
 export type Segment = {
@@ -32,8 +32,8 @@ const FREE_LARGE_BYTES = 8 * 1024 * 1024;
 
 /** A pool of reusable segments. There is one per thread, shared by all its connections. */
 export class SegmentPool {
-  readonly #small: Spare<Segment[]> = new Spare(() => []);
-  readonly #large: Spare<Segment[]> = new Spare(() => []);
+  readonly #small: Droppable<Segment[]> = new Droppable(() => []);
+  readonly #large: Droppable<Segment[]> = new Droppable(() => []);
   readonly #freeLargeMax: number;
 
   constructor(freeLargeBytes: number = FREE_LARGE_BYTES) {

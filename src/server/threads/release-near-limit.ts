@@ -1,6 +1,6 @@
 /**
  * The one rule for garbage near the memory limit: whenever the process has used up a quarter of its
- * spare memory, its serving threads collect their garbage, and the allocator is trimmed.
+ * free memory, its serving threads collect their garbage, and the allocator is trimmed.
  *
  * All of them take part, because the garbage may be that of a thread which has become idle, and the
  * allocator gives one thread's free pages to no other.
@@ -11,27 +11,27 @@
 
 import { setFlagsFromString } from 'node:v8';
 import { BroadcastChannel, isMainThread } from 'node:worker_threads';
-import { MEMORY_SPARE_BYTES } from '../../../include/memory.ts';
+import { MEMORY_LOW_BYTES } from '../../../include/memory.ts';
 import type { Clock } from '../../base/clock.ts';
+import { dropMemory } from '../../base/droppable-memory.ts';
 import { collectGarbage, onMemoryCheck } from '../../base/garbage.ts';
 import { anonymousBytes } from '../../base/memory-use.ts';
-import { dropSpareMemory } from '../../base/spare-memory.ts';
 import { trimAllocator } from './trim-allocator.ts';
 
-/** The fraction of the spare memory that may be used up between two releases. */
+/** The fraction of the free memory that may be used up between two releases. */
 const GROWTH_FRACTION = 1 / 4;
 
 /** Less growth than this, in bytes, is never worth the pause of a full collection. */
 const GROWTH_BYTES_MIN = 8 * 1024 * 1024;
 
 /** This near the hard limit, a release has not been enough, so heaps, pools and caches shrink. */
-const SHRINK_BELOW_BYTES = MEMORY_SPARE_BYTES * (1 - GROWTH_FRACTION);
+const SHRINK_BELOW_BYTES = MEMORY_LOW_BYTES * (1 - GROWTH_FRACTION);
 
 /** The longest rest, as a multiple of the last collection's duration. */
 const REST_FACTOR = 4;
 
 /** This near the hard limit, there is no rest. */
-const RESTLESS_BYTES = MEMORY_SPARE_BYTES / 2;
+const RESTLESS_BYTES = MEMORY_LOW_BYTES / 2;
 
 /** The size that a process tries to stay below, and the one at which the kernel kills it. */
 export type ProcessLimits = { readonly pacedBytes: number; readonly hardBytes: number };
@@ -54,9 +54,9 @@ export function createMemoryCheck(
     const usedBytes = measureBytes();
     leastBytes = Math.min(leastBytes, usedBytes);
     const growthBytes = Math.max(GROWTH_BYTES_MIN, (pacedBytes - leastBytes) * GROWTH_FRACTION);
-    if (usedBytes <= Math.max(pacedBytes - MEMORY_SPARE_BYTES, leastBytes + growthBytes)) return;
+    if (usedBytes <= Math.max(pacedBytes - MEMORY_LOW_BYTES, leastBytes + growthBytes)) return;
     const leftBytes = limits.hardBytes - neededBytes - usedBytes;
-    const restShare = (leftBytes - RESTLESS_BYTES) / (MEMORY_SPARE_BYTES - RESTLESS_BYTES);
+    const restShare = (leftBytes - RESTLESS_BYTES) / (MEMORY_LOW_BYTES - RESTLESS_BYTES);
     const beganMs = clock.nowMs();
     if (beganMs - last.endMs < REST_FACTOR * Math.min(1, restShare) * last.durationMs) return;
     release(leftBytes < SHRINK_BELOW_BYTES ? 'pages' : 'all', neededBytes);
@@ -83,7 +83,7 @@ export function releaseNearLimit(
   const check = createMemoryCheck(limits, clock, anonymousBytes, (extent, neededBytes) => {
     collect(extent);
     // This may be the middle of a request, which uses them. The next collection frees them.
-    if (extent === 'pages') clock.soon(dropSpareMemory);
+    if (extent === 'pages') clock.soon(dropMemory);
     trim();
     releases.postMessage(neededBytes);
   });

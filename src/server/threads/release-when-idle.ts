@@ -9,12 +9,13 @@
  */
 
 import { getHeapStatistics } from 'node:v8';
-import { MEMORY_SPARE_BYTES } from '../../../include/memory.ts';
+import { MEMORY_LOW_BYTES } from '../../../include/memory.ts';
 import type { Clock } from '../../base/clock.ts';
+import { dropMemory } from '../../base/droppable-memory.ts';
 import { collectGarbage } from '../../base/garbage.ts';
+import { freeMemoryBytes } from '../../base/memory.ts';
 import { anonymousBytes } from '../../base/memory-use.ts';
 import { servedCount } from '../../base/served-count.ts';
-import { dropSpareMemory } from '../../base/spare-memory.ts';
 
 /** Milliseconds between two checks. A thread releases after one whole period of idling. */
 export const IDLE_CHECK_MS = 20_000;
@@ -36,7 +37,7 @@ export type ReleasedThread = {
   readonly servedCount: () => number;
   /** Returns the memory of the whole process. */
   readonly processBytes: () => number;
-  readonly dropSpareMemory: () => void;
+  readonly dropMemory: () => void;
   readonly collectGarbage: () => void;
 };
 
@@ -45,7 +46,7 @@ const THIS_THREAD: ReleasedThread = {
   bufferBytes: () => getHeapStatistics().external_memory,
   servedCount,
   processBytes: anonymousBytes,
-  dropSpareMemory,
+  dropMemory,
   collectGarbage,
 };
 
@@ -67,13 +68,13 @@ export function releaseWhenIdle(
     ];
     const isBusy = activeMs - last.activeMs >= IDLE_FRACTION * IDLE_CHECK_MS;
     const isServing = count - last.count > PROBES_MAX;
-    if (last.isBusy && !isBusy) thread.dropSpareMemory();
+    if (last.isBusy && !isBusy) thread.dropMemory();
     last = { activeMs, count, isBusy };
     leastBytes = Math.min(leastBytes, bytes);
     hasBeenBusy ||= isBusy;
     if (isBusy || !(hasBeenBusy || bytes - leastBytes >= RELEASE_BYTES_MIN)) return;
-    if (isServing && limitBytes - thread.processBytes() >= MEMORY_SPARE_BYTES) return;
-    thread.dropSpareMemory();
+    if (isServing && freeMemoryBytes(limitBytes, thread.processBytes()) >= MEMORY_LOW_BYTES) return;
+    thread.dropMemory();
     thread.collectGarbage();
     hasBeenBusy = false;
     leastBytes = thread.bufferBytes();

@@ -366,7 +366,7 @@ export class SimNode {
       disk: mutationHooks.disk?.(timed, own) ?? timed,
       segmentBytes,
       openStream: network.dialerFor(process),
-      measureSpareBytes: () => Number.POSITIVE_INFINITY,
+      measureFreeBytes: () => Number.POSITIVE_INFINITY,
       measureRuntime: () => ({ families: () => [], stop: () => {} }),
       openDirectory: async () => {
         const directory = this.directory.open();

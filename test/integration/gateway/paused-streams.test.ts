@@ -50,7 +50,7 @@ t.test('paused ranges hold little memory, and small reads pass them', async (t) 
   for (let round = 0; round < 10; round += 1) t.equal(await get(), 1);
   const counts = await Promise.all(paused.map(async (call) => (await call.next()).kvs.length));
   t.strictSame(new Set(counts), new Set([COUNT]));
-  // The spare memory, the first read that used it up, and one part of each response.
+  // The read-ahead memory, the first read that used it up, and one part of each response.
   const bytesMax = unreadBytesMax / 2 + 4 * MIB + paused.length * VALUE.length;
   t.ok(peakBytes() < bytesMax, `${peakBytes()} bytes were unread`);
 });

@@ -6,7 +6,7 @@ import {
   COLLECTION_GAP_MS_MIN,
   createBallastSizer,
 } from '../../../src/base/ballast.ts';
-import { dropSpareMemory } from '../../../src/base/spare-memory.ts';
+import { dropMemory } from '../../../src/base/droppable-memory.ts';
 
 const [SHORT, FINE, LONG] = [
   COLLECTION_GAP_MS_MIN - 1,
@@ -16,7 +16,7 @@ const [SHORT, FINE, LONG] = [
 
 /** Returns the number of blocks after each of the full collections that follow these gaps. */
 function blocksAfter(blocksMax, gapsMs) {
-  dropSpareMemory();
+  dropMemory();
   const onCollection = createBallastSizer(blocksMax * BALLAST_BLOCK_BYTES);
   let nowMs = 0;
   onCollection(nowMs);

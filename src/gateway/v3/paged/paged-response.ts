@@ -2,11 +2,11 @@
  * Sends one Range or read-only Txn response of any size, from one revision, in bounded memory and
  * at the client's pace.
  *
- * A gRPC message begins with its length, so all pages are measured first. Those that fit into spare
- * memory are kept, until the client stalls. The others are read again when the client is ready for
- * them, and the node holds the revision meanwhile (RangeHold). Responses take turns at being
- * measured, so that a burst of them finishes in order. Sending needs no turn, so a slow client
- * never has one.
+ * A gRPC message begins with its length, so all pages are measured first. Those that fit into
+ * read-ahead memory are kept, until the client stalls. The others are read again when the client is
+ * ready for them, and the node holds the revision meanwhile (RangeHold). Responses take turns at
+ * being measured, so that a burst of them finishes in order. Sending needs no turn, so a slow
+ * client never has one.
  *
  * Invariants: a page is sent only if it equals the page that was measured. The response owns the
  * buffers of its pages (page-pool.ts), and the transport gets only copies.
@@ -48,7 +48,7 @@ const PAGE_TIMEOUT_MS = 60_000;
 /** Bytes after which a huge response passes its turn on, and continues without one. */
 const TURN_BYTES = 8 * 1024 * 1024;
 
-/** The size of the parts that the transport gets. Without spare memory, a client keeps one. */
+/** The size of the parts that the transport gets. Without read-ahead memory, a client keeps one. */
 export const SLICE_BYTES: number = 2 * PAGED_RESPONSE_BYTES;
 
 /** Milliseconds for which a response keeps its pages while its client reads nothing. */
@@ -93,7 +93,7 @@ export class PagedResponse {
     await this.#run(() => ('key' in request ? this.#range(request) : this.#txn(request)));
   }
 
-  /** Like `serve`, for a range whose first page has been read into spare memory. */
+  /** Like `serve`, for a range whose first page has been read into read-ahead memory. */
   resume(range: RangeRequest, first: RangeReply): Promise<void> {
     const outline = rangeResponse(this.#node.header(first), { ...first, kvs: [] });
     const pages: Page[] = [];
@@ -156,7 +156,7 @@ export class PagedResponse {
       const request = { ...rest, pageBytes: all.pageBytes() };
       rest = await this.#read(request).then((reply) => {
         outline.more = reply.more;
-        return this.#addPage(pages, request, reply, this.#measuredBytes < all.spareBytes);
+        return this.#addPage(pages, request, reply, this.#measuredBytes < all.readAheadBytes);
       });
     }
     if (this.#caller.principal !== undefined) {
@@ -236,7 +236,7 @@ export class PagedResponse {
     this.#drop(page);
   }
 
-  /** Waits for the client to read what is queued. If it stalls, others get the spare memory. */
+  /** Waits for the client to read its queue. If it stalls, others get the read-ahead memory. */
   async #drained(): Promise<void> {
     const call = this.#call;
     let { queuedBytes } = call;
@@ -257,7 +257,7 @@ export class PagedResponse {
     const bytes = encodePage(await this.#readAgain(page.request), false).subarray(0, page.length);
     if (crc32(bytes) !== page.checksum) throw overtaken();
     this.#keep(page, bytes);
-    return this.#call.outbox.all.hasSpare;
+    return this.#call.outbox.all.canReadAhead;
   }
 
   /** Measures the first page of `resume` in ordinary pages. It is too large to read per slice. */

@@ -7,7 +7,7 @@ import t, { type Test } from 'tap';
 import { AlarmAction, AlarmKind } from '../../../../include/kvstore.ts';
 import type { LogFields } from '../../../../include/log.ts';
 import { FrameType } from '../../../../include/rpc.ts';
-import { dropSpareMemory } from '../../../../src/base/spare-memory.ts';
+import { dropMemory } from '../../../../src/base/droppable-memory.ts';
 import { TEXT_TYPE } from '../../../../src/gateway/http/exchange.ts';
 import { METRICS_TEXT_TYPE } from '../../../../src/gateway/monitoring/metrics-text.ts';
 import { LEAVING_SUFFIX } from '../../../../src/model/replica-names.ts';
@@ -319,7 +319,7 @@ t.test('heap, buffer and cache sizes are exposed, and a release empties the cach
   t.equal(await sizeOf('kvorum_memory_cache_bytes'), 0);
   await list();
   t.ok(await sizeOf('kvorum_memory_cache_bytes'));
-  dropSpareMemory();
+  dropMemory();
   t.equal(await sizeOf('kvorum_memory_cache_bytes'), 0);
   t.equal(await list(), listed);
 });

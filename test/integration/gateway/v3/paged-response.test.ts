@@ -193,18 +193,25 @@ async function costOf(t, { grpc, toldBytes }, request) {
   return { pairCount: kvs.length, readCount, sortCount: sorts().length };
 }
 
-t.test('a list that fits into spare memory is read once, also after cancelled ones', async (t) => {
-  const started = await start(t);
-  const { grpc, client, store } = started;
-  const paused = Array.from({ length: 6 }, () => grpc.start(KVService.Range, BIG));
-  await Promise.all(paused.map((call) => call.started));
-  t.has(await costOf(t, started, { limit: 20 }), { pairCount: 20 }, 'paused lists block no other');
-  for (const call of paused) call.cancel();
-  const { revision } = await client.put('k', '');
-  await client.compact(revision);
-  await until(() => store.compactedPhysically() === revision);
-  t.has(await costOf(t, started, { limit: 20 }), { pairCount: 20, readCount: 20 });
-});
+t.test(
+  'a list that fits into read-ahead memory is read once, also after cancelled ones',
+  async (t) => {
+    const started = await start(t);
+    const { grpc, client, store } = started;
+    const paused = Array.from({ length: 6 }, () => grpc.start(KVService.Range, BIG));
+    await Promise.all(paused.map((call) => call.started));
+    t.has(
+      await costOf(t, started, { limit: 20 }),
+      { pairCount: 20 },
+      'paused lists block no other',
+    );
+    for (const call of paused) call.cancel();
+    const { revision } = await client.put('k', '');
+    await client.compact(revision);
+    await until(() => store.compactedPhysically() === revision);
+    t.has(await costOf(t, started, { limit: 20 }), { pairCount: 20, readCount: 20 });
+  },
+);
 
 t.test('a list in pages is sorted once', async (t) => {
   t.has(await costOf(t, await start(t), { sort_target: 3 }), { pairCount: COUNT, sortCount: 1 });
@@ -232,7 +239,7 @@ t.test('the part that a paused stream has queued does not keep its page in memor
   );
 });
 
-t.test('a stalled list gives up its spare memory, and is complete later', async (t) => {
+t.test('a stalled list gives up its read-ahead memory, and is complete later', async (t) => {
   const { grpc, port, store } = await start(t);
   let outboxes: Outboxes;
   const { charge } = Outboxes.prototype;

@@ -186,7 +186,7 @@ t.test('small unread responses of many clients stay within the limit', async (t)
   const gets = Buffer.concat(Array(900).fill(frameOf({ type: FrameType.Range, body })));
   const readers = await connect(30);
   for (const { socket } of readers) socket.pause().write(gets);
-  await until(() => !clients.unread.hasSpare);
+  await until(() => !clients.unread.canReadAhead);
   const [light] = await connect(1);
   light.socket.write(SMALL_PUT);
   t.strictSame(await outcomes(light, 1), [0]);

@@ -42,12 +42,12 @@ t.test('this version of V8 knows every flag that it gets', async (t) => {
 /** Fills a pool twice, and prints whether the next check of the idle thread has freed it. */
 const IDLING = `
   import { setImmediate } from 'node:timers/promises';
-  import { Spare } from '${import.meta.resolve('../../../../src/base/spare-memory.ts')}';
+  import { Droppable } from '${import.meta.resolve('../../../../src/base/droppable-memory.ts')}';
   import { tuneV8 } from '${import.meta.resolve('../../../../src/server/threads/v8-tuning.ts')}';
   let check;
   tuneV8(0, undefined, { after: (_delayMs, run) => run(), every: (_ms, run) => (check = run) });
   performance.eventLoopUtilization = () => ({ active: 0 });
-  const spare = new Spare(() => new ArrayBuffer(${64 * MIB}));
+  const spare = new Droppable(() => new ArrayBuffer(${64 * MIB}));
   for (let load = 0; load < 2; load += 1) {
     const pool = new WeakRef(spare.value);
     await setImmediate();
@@ -58,7 +58,7 @@ const IDLING = `
     check();
   }`;
 
-t.test('an idle thread frees its spare memory after every load', async (t) => {
+t.test('an idle thread frees its droppable memory after every load', async (t) => {
   const args = ['--input-type=module', '-e', IDLING];
   t.equal(execFileSync(process.execPath, args, { encoding: 'utf8' }), 'true\ntrue\n');
 });

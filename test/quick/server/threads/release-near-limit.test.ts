@@ -6,8 +6,8 @@ import { setFlagsFromString } from 'node:v8';
 import { Worker } from 'node:worker_threads';
 import t from 'tap';
 import { createSystemClock } from '../../../../src/base/clock.ts';
+import { Droppable } from '../../../../src/base/droppable-memory.ts';
 import { checkMemory, countPassedBytes, PASSED_BYTES_STEP } from '../../../../src/base/garbage.ts';
-import { Spare } from '../../../../src/base/spare-memory.ts';
 import {
   createMemoryCheck,
   releaseNearLimit,
@@ -18,25 +18,25 @@ const MIB = 1024 * 1024;
 const HARD_MIB = 8_192;
 
 /**
- * Returns the measurements, in MiB of spare memory, that cause a release. They are 10 ms apart.
+ * Returns the measurements, in MiB of free memory, that cause a release. They are 10 ms apart.
  * @param more.headroomMib the distance from the paced limit to the hard one
  */
 function releasesAt(measurements: number[], more = {}): string {
   const { freedMib = 0, durationMs = 0, headroomMib = 1_024, neededMib = 0 } = more;
   const pacedMib = HARD_MIB - headroomMib;
   const releases: string[] = [];
-  let [spareMib, nowMs] = [0, 0];
+  let [freeMib, nowMs] = [0, 0];
   const check = createMemoryCheck(
     { pacedBytes: pacedMib * MIB, hardBytes: HARD_MIB * MIB },
     { nowMs: () => nowMs },
-    () => (pacedMib - spareMib) * MIB,
+    () => (pacedMib - freeMib) * MIB,
     (extent) => {
-      releases.push(extent === 'all' ? `${spareMib}` : `${spareMib} ${extent}`);
-      spareMib += freedMib;
+      releases.push(extent === 'all' ? `${freeMib}` : `${freeMib} ${extent}`);
+      freeMib += freedMib;
       nowMs += durationMs;
     },
   );
-  for (spareMib of measurements) {
+  for (freeMib of measurements) {
     nowMs += 10;
     check(neededMib * MIB);
   }
@@ -51,7 +51,7 @@ t.test('a process that stays near its limit releases only once', async (t) => {
   t.equal(releasesAt([100, 100, 99, 100, 76]), '100');
 });
 
-t.test('a release follows each quarter of the spare memory, or 8 MiB', async (t) => {
+t.test('a release follows each quarter of the free memory, or 8 MiB', async (t) => {
   t.equal(releasesAt([120, 90, 89, 67, 66, 20, 12, 11, 3, 2]), '120, 89, 66, 20, 11, 2');
   t.equal(releasesAt([-10, -18, -19]), '-10, -19');
   t.equal(releasesAt([127, 127, 127], { freedMib: 100 }), '127, 127, 127');
@@ -63,8 +63,8 @@ t.test('memory that is about to be allocated counts as used', async (t) => {
 });
 
 t.test('releases take a fifth of the time, unless the kernel is about to kill', async (t) => {
-  const regrowing = (spareMib: number, headroomMib: number): string =>
-    releasesAt(Array(8).fill(spareMib), { freedMib: 100, durationMs: 10, headroomMib });
+  const regrowing = (freeMib: number, headroomMib: number): string =>
+    releasesAt(Array(8).fill(freeMib), { freedMib: 100, durationMs: 10, headroomMib });
   t.equal(regrowing(-50, 1_024), '-50, -50');
   t.equal(regrowing(96, 0), '96, 96, 96, 96');
   t.equal(regrowing(64, 0), Array(8).fill('64 pages').join(', '));
@@ -96,7 +96,7 @@ t.test('the bytes that pass one thread free the dead buffers of an idle one', as
 
 t.test('only near the hard limit are pools dropped, after the current work', async (t) => {
   for (const hardBytes of [LIMITS.hardBytes, 0]) {
-    const spare = new Spare(() => []);
+    const spare = new Droppable(() => []);
     const pool = spare.value;
     releaseNearLimit({ pacedBytes: 0, hardBytes }, createSystemClock());
     checkMemory();

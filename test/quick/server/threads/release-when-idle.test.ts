@@ -1,5 +1,5 @@
 import t from 'tap';
-import { MEMORY_SPARE_BYTES } from '../../../../include/memory.ts';
+import { MEMORY_LOW_BYTES } from '../../../../include/memory.ts';
 import {
   IDLE_CHECK_MS,
   RELEASE_BYTES_MIN,
@@ -16,12 +16,12 @@ function start() {
     isReleased: false,
   };
   let check = () => {};
-  releaseWhenIdle({ every: (_periodMs, run) => (check = run) }, MEMORY_SPARE_BYTES, {
+  releaseWhenIdle({ every: (_periodMs, run) => (check = run) }, MEMORY_LOW_BYTES, {
     activeMs: () => state.activeMs,
     bufferBytes: () => state.bytes,
     servedCount: () => state.count,
     processBytes: () => state.processBytes,
-    dropSpareMemory: () => (state.dropCount += 1),
+    dropMemory: () => (state.dropCount += 1),
     collectGarbage: () => Object.assign(state, { isReleased: true }),
   });
   const releasesAfter = (activeFraction, bytes, requestCount = 5) => {

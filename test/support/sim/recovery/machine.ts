@@ -381,7 +381,7 @@ export class Run {
       disk,
       segmentBytes: 256 * 1024,
       openStream: site.network.dialerFor(process),
-      measureSpareBytes: () => Number.POSITIVE_INFINITY,
+      measureFreeBytes: () => Number.POSITIVE_INFINITY,
       measureRuntime: () => ({ families: () => [], stop: () => {} }),
       openDirectory: async (options) => {
         const directory = await openDirectory(options);

@@ -8,7 +8,7 @@
 let values: WeakMap<object, unknown> = new WeakMap();
 
 /** Holds a value that may be replaced by a new one between two event-loop callbacks. */
-export class Spare<T extends object> {
+export class Droppable<T extends object> {
   readonly #create: () => T;
 
   constructor(create: () => T) {
@@ -25,7 +25,7 @@ export class Spare<T extends object> {
   }
 }
 
-/** Drops the values of all Spares of this thread. */
-export function dropSpareMemory(): void {
+/** Drops the values of all Droppables of this thread. */
+export function dropMemory(): void {
   values = new WeakMap();
 }
