@@ -22,9 +22,10 @@ specific if it knows [what it waits for](../operate/disaster-recovery.md#why-a-m
 
 const RULES = `\
 A held request continues when the state ends. If that takes too long, it fails with \`NoLeader\`.
-If several states apply, the first one that holds or rejects a request decides. A \`starting\` member is
-also \`catching-up\` unless it is \`corrupt\`. A request that is served can still fail. Writes, leases, \`control\`
-and linearizable reads need a leader, and a \`corrupt\` member fails a read instead of returning its keys.`;
+If several states apply, the first one that holds or rejects a request decides. A \`starting\`
+member is also \`catching-up\` unless it is \`corrupt\`. A request that is served can still fail.
+Writes, leases, \`control\` and linearizable reads need a leader, and a \`corrupt\` member fails a
+read instead of returning its keys.`;
 
 const FOOTNOTE = '¹ The member rejects the request if another state would hold it.';
 
