@@ -33,6 +33,12 @@ export const BLOCK_SECONDS_MAX = 86_400;
 export const RATE_DELAY_MAX_MS = 3_000;
 
 /**
+ * Ranges with a large response that a limit on bytes remembers until they are paid for. With fewer,
+ * small requests pass their debt. With this many, all requests wait.
+ */
+export const LARGE_RANGES_MAX = 16;
+
+/**
  * Maximum requests of a native connection that wait for a rate limit; further ones fail with
  * RateLimited. It is half of the requests in flight, which leaves the rest to keep-alives.
  */

@@ -121,7 +121,7 @@ export class ClientAccounting {
     const caller = this.#callers[slot];
     if (caller === undefined || sizeBytes === 0) return;
     this.#clients.load.record(caller, 'bytes', request, sizeBytes);
-    for (const limiter of this.#limiters[slot]!) limiter.chargeResponse(sizeBytes);
+    for (const limiter of this.#limiters[slot]!) limiter.chargeResponse(request, sizeBytes);
   }
 
   /** Returns `watches`. The first call creates it and adds it to the member's registry. */

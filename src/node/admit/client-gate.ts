@@ -17,6 +17,7 @@ import { firstRange } from '../../rpc/codecs/request-keys.ts';
 import { rowOf } from '../../rpc/codecs/request-table.ts';
 import type { Caller } from '../clients/caller.ts';
 import type { Clients } from '../clients/clients.ts';
+import type { Place } from '../clients/delayed-requests.ts';
 import type { Limiter } from '../clients/limiter.ts';
 import { type Excess, NO_LIMITERS } from '../clients/rate-limits.ts';
 import type { MemberLoop } from '../member/options.ts';
@@ -72,7 +73,7 @@ export class ClientGate {
 
   /** Returns whether a request may pass now. If so, it has been charged to its caller. */
   check(responder: Responder, arrival: Arrival): 'passed' | 'blocked' | 'limited' {
-    const { caller, request, kind } = arrival;
+    const { caller, request } = arrival;
     const { blocks, limits, delayed } = this.#clients;
     const isRestricted = blocks.count > 0 || limits.all.length > 0 || delayed.has(this);
     if (!isRestricted || (request.type === FrameType.Range && isHealthCheck(request.body))) {
@@ -89,8 +90,8 @@ export class ClientGate {
       this.#account(arrival, limiters);
       return 'passed';
     }
-    const place = { connection: this, limiters, isWrite: kind === 'writes' };
-    if (delayed.isBehindOthers(place)) return 'limited';
+    if (delayed.has(this) && delayed.isBehindOthers(this.#placeOf(arrival, limiters)))
+      return 'limited';
     return this.#take(responder, arrival, limiters, true) ? 'passed' : 'limited';
   }
 
@@ -105,9 +106,9 @@ export class ClientGate {
   delay(responder: Responder, arrival: Arrival, serve: (responder: Responder) => void): void {
     if (this.#client.isGateway) return this.#rejectAsLimited(arrival);
     const { delayed } = this.#clients;
-    const { id, kind, sizeBytes } = arrival;
+    const { id, sizeBytes } = arrival;
     const limiters = this.#limitersOf(responder, arrival);
-    const place = { connection: this, limiters, isWrite: kind === 'writes' };
+    const place = this.#placeOf(arrival, limiters);
     const fixed = withFixedPrincipal(responder);
     const { clock } = this.#member.options;
     const lateMs = clock.nowMs() + RATE_DELAY_MAX_MS / 2;
@@ -139,6 +140,11 @@ export class ClientGate {
     if (reason !== undefined)
       this.#reject({ id, caller, request }, ErrorCode.TooManyWatches, reason);
     return reason !== undefined;
+  }
+
+  #placeOf(arrival: Arrival, limiters: readonly Limiter[]): Place {
+    const isLarge = limiters.some((limiter) => limiter.isLarge(arrival));
+    return { connection: this, limiters, isLarge, isWrite: arrival.kind === 'writes' };
   }
 
   /** A write whose predecessor has not passed cannot be applied, and must not use up the rate. */
@@ -195,10 +201,10 @@ export class ClientGate {
     limiters: readonly Limiter[],
     isFirstAttempt: boolean,
   ): boolean {
-    const { caller, request, sizeBytes } = arrival;
+    const { caller, request } = arrival;
     const charged =
       limiters.length > 0 && this.#freesSpace(responder, request) ? NO_LIMITERS : limiters;
-    const excess = this.#clients.limits.take(charged, caller, sizeBytes, isFirstAttempt);
+    const excess = this.#clients.limits.take(charged, caller, arrival, isFirstAttempt);
     if (excess === undefined) this.#account(arrival, charged);
     else this.#excess = excess;
     return excess === undefined;

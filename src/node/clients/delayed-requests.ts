@@ -1,9 +1,10 @@
 /**
  * Holds native clients' requests until their rate limits admit them.
  *
- * A connection has one queue for each set of limits, and the queues take turns. A request therefore
- * waits only for the limits that apply to it, with one exception: a write never passes a waiting
- * write of its connection. It joins that write's queue, so that it holds up no reads of other keys.
+ * For each set of limits, a connection has one queue of large requests and one of small ones, and
+ * the queues take turns. A request therefore waits only for the limits that apply to it, with one
+ * exception: a write never passes a waiting write of its connection. It joins that write's queue,
+ * so that it holds up no reads of other keys.
  *
  * Limits: RATE_DELAY_MAX_MS, RATE_DELAYED_MAX and RATE_DELAYED_BYTES_MAX.
  */
@@ -28,6 +29,7 @@ export type Attempt = (isOverdue: boolean) => boolean;
 export type Place = {
   readonly connection: object;
   readonly limiters: readonly Limiter[];
+  readonly isLarge: boolean;
   readonly isWrite: boolean;
 };
 
@@ -43,6 +45,7 @@ type Delayed = {
 type Queue = {
   readonly connection: object;
   readonly limiters: readonly Limiter[];
+  readonly isLarge: boolean;
   readonly requests: Ring<Delayed>;
   newest: Delayed;
   /** While this waits, no other queue of the connection has a write. */
@@ -76,7 +79,7 @@ export class DelayedRequests {
 
   /** Delays a request. Returns false if too many are waiting. */
   add(place: Place, sizeBytes: number, attempt: Attempt): boolean {
-    const { connection, limiters } = place;
+    const { connection, limiters, isLarge } = place;
     const own = this.#byConnection.get(connection) ?? [];
     const count = own.reduce((sum, { requests }) => sum + requests.count, 0);
     if (count >= RATE_DELAYED_MAX || this.#heldBytes >= this.#bytesMax) return false;
@@ -88,6 +91,7 @@ export class DelayedRequests {
     const queue = first ?? {
       connection,
       limiters,
+      isLarge,
       requests: new Ring(),
       newest,
       newestWrite: undefined,
@@ -103,11 +107,12 @@ export class DelayedRequests {
   }
 
   /** Returns the queue of the writes that a request must follow, and that of its limits, if any. */
-  #queuesAhead({ connection, limiters, isWrite }: Place): Queue[] {
+  #queuesAhead({ connection, limiters, isLarge, isWrite }: Place): Queue[] {
     const own = this.#byConnection.get(connection) ?? [];
     const writing = isWrite ? own.filter(({ newestWrite }) => newestWrite?.isDone === false) : [];
     const alike = own.filter(
       (queue) =>
+        queue.isLarge === isLarge &&
         queue.limiters.length === limiters.length &&
         queue.limiters.every((limiter, at) => limiter === limiters[at]),
     );

@@ -15,7 +15,7 @@ import { printable } from '../../base/printable.ts';
 import { ProtectedKeys } from '../../rpc/codecs/protected-keys.ts';
 import { someRange } from '../../rpc/codecs/request-keys.ts';
 import type { Caller } from './caller.ts';
-import { type Level, Limiter } from './limiter.ts';
+import { type Level, Limiter, type SizedRequest } from './limiter.ts';
 
 /** Minimum milliseconds between two log lines about one limit. */
 const LOG_INTERVAL_MS = 10_000;
@@ -29,7 +29,10 @@ const UNITS: Readonly<Record<Level, string>> = {
 /** The limits of a request to which none applies. */
 export const NO_LIMITERS: readonly Limiter[] = [];
 
-/** The limit that holds a request back, and the message of its error. */
+/**
+ * The limit that holds a request back, and the message of its error. A limit has a second id for
+ * large requests, so that a gateway does not queue small ones behind them.
+ */
 export type Excess = { readonly limitId: number; readonly reason: string };
 
 /** What RateLimits needs from its member. */
@@ -99,20 +102,21 @@ export class RateLimits {
   take(
     limiters: readonly Limiter[],
     caller: Caller,
-    sizeBytes: number,
+    sized: SizedRequest,
     isCounted: boolean,
   ): Excess | undefined {
     if (limiters.length === 0) return undefined;
     const nowMs = this.#options.clock.nowMs();
     for (const limiter of limiters) {
-      const level = limiter.limit.isLogOnly ? undefined : limiter.exceeded(nowMs);
+      const level = limiter.limit.isLogOnly ? undefined : limiter.exceeded(sized, nowMs);
       if (level === undefined) continue;
       if (isCounted) this.#report(limiter, level, caller, nowMs);
-      return { limitId: limiter.id, reason: describeExcess(limiter.limit, level) };
+      const limitId = 2 * limiter.id + Number(limiter.isLarge(sized));
+      return { limitId, reason: describeExcess(limiter.limit, level) };
     }
     for (const limiter of limiters) {
-      const level = limiter.limit.isLogOnly ? limiter.exceeded(nowMs) : undefined;
-      if (level === undefined) limiter.chargeRequest(sizeBytes);
+      const level = limiter.limit.isLogOnly ? limiter.exceeded(sized, nowMs) : undefined;
+      if (level === undefined) limiter.chargeRequest(sized);
       else this.#report(limiter, level, caller, nowMs);
     }
     return undefined;
@@ -146,7 +150,7 @@ export class RateLimits {
     this.#all = stored.map((limit) => {
       const limiter = before.get(nameOf(limit));
       limiter?.update(limit);
-      return limiter ?? new Limiter(limit, this.#createdCount++ >>> 0);
+      return limiter ?? new Limiter(limit, this.#createdCount++ % 2 ** 31);
     });
     this.#limitsWatches = stored.some(({ watchesMax }) => watchesMax > 0);
     if (limitedWatches || this.#limitsWatches) this.#recountWatches();

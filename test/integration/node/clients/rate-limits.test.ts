@@ -59,6 +59,38 @@ t.test('a limit delays no other reads or clients, and no deletion of a key', asy
   await t.resolves(held, 'it has waited all the time');
 });
 
+t.test("small requests of every protocol pass a large response's debt", async (t) => {
+  const { client, gateways } = await startStage(t);
+  for (const key of 'abc') await client.put(`/t/big/${key}`, Buffer.alloc(400_000));
+  for (const key of 'abc') await client.put(`/t/small/${key}`, VALUE);
+  await client.v2.put('/t/old', VALUE);
+  await client.setRateLimit({ prefix: '/t/' }, { bytesPerSecond: 20_000 });
+  const big = { key: btoa('/t/big/'), range_end: btoa('/t/big0') };
+  const range = (body: object) => http(`${gateways[0]}/v3/kv/range`, body);
+  t.match(await range(big), /^200/);
+  await client.get('/t/big/a');
+  let settledCount = 0;
+  const large = [
+    client.range('/t/big/', { prefix: true }),
+    client.get('/t/big/a'),
+    clientOf(t, client.endpoints).put('/t/new', Buffer.alloc(20_000)),
+    range(big),
+  ].map((request) => request.finally(() => (settledCount += 1)));
+  await until(async () => /exceeded_total{.*} ([4-9]|\d\d)/.test(await metricsOf(client)));
+  await Promise.all([
+    client.get('/t/health'),
+    client.range('/t/small/', { prefix: true }),
+    client.range('/t/big/', { prefix: true, countOnly: true }),
+    client.txn({ when: [{ key: '/t/small/a', version: 1 }], then: [{ put: '/t/small/a' }] }),
+    t.resolveMatch(range({ key: btoa('/t/health') }), /^200/),
+    t.resolveMatch(range({ key: btoa('/t/small/'), range_end: btoa('/t/small0') }), /^200/),
+    t.resolveMatch(http(`${gateways[0]}/v2/keys/t/old`), /^200/),
+  ]);
+  t.equal(settledCount, 0, 'the large ones still wait');
+  await client.deleteRateLimit({ prefix: '/t/' });
+  await Promise.all(large);
+});
+
 t.test('a RangeStream is one request', async (t) => {
   const { client, gateways } = await startStage(t);
   for (const key of 'abc') await client.put(`big/${key}`, Buffer.alloc(STREAM_PAGE_BYTES));
@@ -107,7 +139,7 @@ t.test('a gateway learns which limit a request has met', async (t) => {
   await until(() => prefixes.every((prefix) => idsOf(prefix).length > 0));
   for (const prefix of prefixes) await client.deleteRateLimit({ prefix });
   t.match(await Promise.all(puts), [/^200/, /^200/]);
-  t.strictSame(prefixes.map(idsOf), [[0], [1]]);
+  t.strictSame(prefixes.map(idsOf), [[1], [3]]);
 });
 
 t.test('metrics can label limits by id, and HTTP 429 says when to retry', async (t) => {

@@ -1,10 +1,9 @@
-/** The sampling of load and the token buckets, in simulated time. */
+/** The sampling of load, in simulated time. */
 
 import t from 'tap';
 import { FrameType } from '../../../../include/rpc.ts';
 import { putRequest } from '../../../../src/client/requests/key-requests.ts';
 import type { Caller } from '../../../../src/node/clients/caller.ts';
-import { Limiter } from '../../../../src/node/clients/limiter.ts';
 import { LoadMeter } from '../../../../src/node/clients/load-meter.ts';
 
 t.test('few samples estimate a flood, and do not miss rare large requests', async (t) => {
@@ -24,22 +23,4 @@ t.test('few samples estimate a flood, and do not miss rare large requests', asyn
   t.ok(Math.abs(rateOf('a') - 30_000) < 3_000);
   t.ok(Math.abs(rateOf('b') - 10_000) < 1_500);
   t.equal(rateOf('large'), 2);
-});
-
-t.test('waiting lists are admitted at the byte rate, and not all at once', async (t) => {
-  const levels = { requestsPerSecond: 0, bytesPerSecond: 1e6, watchesMax: 0, isLogOnly: false };
-  const limiter = new Limiter({ scope: 'prefix', target: Buffer.alloc(0), ...levels }, 0);
-  limiter.chargeResponse(500_000);
-  const counts: number[] = [];
-  for (let ms = 0; ms < 100_000; ms += 10) {
-    let count = 0;
-    for (; count < 64 && limiter.exceeded(ms) === undefined; count += 1) limiter.chargeRequest(50);
-    for (let each = 0; each < count; each += 1) limiter.chargeResponse(500_000);
-    counts.push(count);
-  }
-  t.equal(Math.max(...counts), 2);
-  t.equal(
-    counts.reduce((sum, count) => sum + count),
-    202,
-  );
 });
