@@ -5,7 +5,13 @@
 
 import { ErrorCode, type ErrorInfo, Retry } from './error-codes.ts';
 import { KEY_BYTES_MAX } from './key-values.ts';
-import { LIMIT_TARGET_BYTES_MAX, PREFIX_QUOTAS_MAX, RATE_LIMITS_MAX } from './quotas.ts';
+import {
+  LIMIT_TARGET_BYTES_MAX,
+  OLD_PREFIX_QUOTAS_MAX,
+  OLD_RATE_LIMITS_MAX,
+  PREFIX_QUOTAS_MAX,
+  RATE_LIMITS_MAX,
+} from './quotas.ts';
 
 export * from './error-codes.ts';
 
@@ -142,7 +148,11 @@ const DESCRIPTIONS: Record<ErrorInfo['name'], readonly [retry: Retry, text: stri
     `${UNSUPPORTED} keys over 1,900 bytes or key-value pairs over 1.5 MiB: delete them, ` +
       'then compact to a later revision',
   ],
-  DowngradeHasQuotas: [Never, `${UNSUPPORTED} quotas and rate limits: delete them first`],
+  DowngradeHasQuotas: [
+    Never,
+    `${UNSUPPORTED} more than ${OLD_PREFIX_QUOTAS_MAX} quotas or ` +
+      `${OLD_RATE_LIMITS_MAX} rate limits: delete the others first`,
+  ],
   DowngradeHasPlacement: [
     Never,
     `${UNSUPPORTED} zones and leader priorities: reset them first, with ` +
@@ -164,7 +174,8 @@ const DESCRIPTIONS: Record<ErrorInfo['name'], readonly [retry: Retry, text: stri
   TooManyLimits: [
     Never,
     `kvorum: a cluster can have at most ${PREFIX_QUOTAS_MAX} quotas and ` +
-      `${RATE_LIMITS_MAX} rate limits: delete one first`,
+      `${RATE_LIMITS_MAX} rate limits (${OLD_PREFIX_QUOTAS_MAX} and ${OLD_RATE_LIMITS_MAX} ` +
+      'during an upgrade from 0.11 or a downgrade): delete one first',
   ],
   ReadOnlyCopy: [
     Never,

@@ -12,11 +12,17 @@
 import type { ErrorCode } from './error-codes.ts';
 import type { PutRequest } from './key-values.ts';
 
-/** Maximum prefix quotas in a cluster. */
-export const PREFIX_QUOTAS_MAX = 1_000;
+/** Maximum prefix quotas in a cluster. Every scrape of the metrics reports them all in one step. */
+export const PREFIX_QUOTAS_MAX = 3_000;
 
 /** Maximum rate limits in a cluster. */
-export const RATE_LIMITS_MAX = 256;
+export const RATE_LIMITS_MAX = 3_000;
+
+/** Replaces PREFIX_QUOTAS_MAX while the cluster version is that of 0.11 or an earlier release. */
+export const OLD_PREFIX_QUOTAS_MAX = 1_000;
+
+/** Replaces RATE_LIMITS_MAX while the cluster version is that of 0.11 or an earlier release. */
+export const OLD_RATE_LIMITS_MAX = 256;
 
 /** Maximum bytes of the prefix or user name in a quota or rate limit. */
 export const LIMIT_TARGET_BYTES_MAX = 1_024;

@@ -1,4 +1,4 @@
-/** Validates quotas and rate limits, and names the state of a quota (include/quotas.ts). */
+/** Validates and orders quotas and rate limits, and names a quota's state (include/quotas.ts). */
 
 import type { QuotaState } from '../../include/dashboard.ts';
 import {
@@ -7,7 +7,9 @@ import {
   QuotaAction,
   type QuotaChange,
   type QuotaStatus,
+  RATE_LIMIT_SCOPES,
   type RateLimit,
+  type RateLimitSubject,
 } from '../../include/quotas.ts';
 
 /** The part of a hard level above which a quota warns. A byte quota rejects before it is full. */
@@ -60,4 +62,11 @@ function problemOfLimit(limit: RateLimit): string | undefined {
   if (limit.scope === 'user' && limit.target.length === 0) return 'the user name must not be empty';
   if (limit.requestsPerSecond + limit.bytesPerSecond + limit.watchesMax > 0) return undefined;
   return 'a rate limit needs a level above 0, for requests, bytes or watches';
+}
+
+/** Orders rate limits by scope and target. */
+export function compareSubjects(a: RateLimitSubject, b: RateLimitSubject): number {
+  if (a === b) return 0;
+  if (a.scope === b.scope) return a.target.compare(b.target);
+  return RATE_LIMIT_SCOPES.indexOf(a.scope) - RATE_LIMIT_SCOPES.indexOf(b.scope);
 }

@@ -26,7 +26,7 @@ export function createLoadPage(
   const collectAll = siblings.share('load', () => topOf(watchesOf(streams), SHARED_MAX));
   return (exchange) =>
     void respondJson(exchange, async (caller): Promise<LoadView> => {
-      await node.requestLocal({ type: FrameType.Metrics }, undefined, caller);
+      await node.requestLocal({ type: FrameType.Activity }, undefined, caller);
       const { addresses } = await node.requestLocal({ type: FrameType.Clients, body: OWN_LOAD });
       const callers = addresses.map(({ address, reads, writes }) => ({
         name: address,

@@ -28,6 +28,8 @@ export const RULE_VERSIONS = {
   'skipped-revisions': 13,
   /** A restored store that is ahead of the clock skips by an amount that depends on the clock. */
   'clock-fallback': 14,
+  /** PREFIX_QUOTAS_MAX and RATE_LIMITS_MAX replace their lower predecessors. */
+  'many-limits': 15,
 };
 
 /**

@@ -7,8 +7,7 @@
  */
 
 import { type ByteMap, type RateLimit, Table } from '../../../include/kvstore.ts';
-import { countBefore } from '../../base/bisect.ts';
-import { hasPrefix } from '../../base/key-prefix.ts';
+import { indexPrefixes, itemsCovering, type PrefixIndex } from '../../base/prefix-index.ts';
 import {
   decodeQuotas,
   encodeQuotas,
@@ -21,8 +20,7 @@ import {
 export type QuotaTable = {
   /** Sorted by prefix. */
   quotas: readonly StoredQuota[];
-  /** For each quota, those that cover its prefix, innermost first. The first is itself. */
-  enclosing: readonly (readonly StoredQuota[])[];
+  index: PrefixIndex<StoredQuota>;
   rateLimits: readonly RateLimit[];
   /** A copy for the hash check, which only the deletions up to `revision` still change. */
   frozen: { readonly revision: number; readonly table: QuotaTable } | undefined;
@@ -34,7 +32,7 @@ const NONE: readonly StoredQuota[] = [];
 
 /** Creates a table, which is empty by default. */
 export function createQuotaTable(quotas = NONE, rateLimits: readonly RateLimit[] = []): QuotaTable {
-  const table = { quotas, enclosing: [], rateLimits, frozen: undefined, rejection: undefined };
+  const table = { quotas, index: [], rateLimits, frozen: undefined, rejection: undefined };
   replaceQuotas(table, quotas);
   return table;
 }
@@ -55,25 +53,10 @@ export function saveQuotas(map: ByteMap, table: QuotaTable): void {
 /** Replaces the quotas of a table, and indexes them. */
 export function replaceQuotas(table: QuotaTable, quotas: readonly StoredQuota[]): void {
   table.quotas = quotas.toSorted((a, b) => a.levels.prefix.compare(b.levels.prefix));
-  let chain = NONE;
-  table.enclosing = table.quotas.map((quota) => {
-    chain = [quota, ...covering(chain, quota.levels.prefix)];
-    return chain;
-  });
+  table.index = indexPrefixes(table.quotas, ({ levels }) => levels.prefix);
 }
 
 /** Returns the quotas that cover a key, innermost first. */
-export function quotasOf({ quotas, enclosing }: QuotaTable, key: Buffer): readonly StoredQuota[] {
-  // Every prefix of the key also covers the last prefix that does not sort after the key.
-  const count = countBefore(quotas, key, startsBy);
-  return count === 0 ? NONE : covering(enclosing[count - 1]!, key);
-}
-
-const startsBy = ({ levels }: StoredQuota, key: Buffer): boolean => levels.prefix.compare(key) <= 0;
-
-function covering(chain: readonly StoredQuota[], key: Buffer): readonly StoredQuota[] {
-  for (let slot = 0; slot < chain.length; slot += 1) {
-    if (hasPrefix(key, chain[slot]!.levels.prefix)) return slot === 0 ? chain : chain.slice(slot);
-  }
-  return NONE;
+export function quotasOf({ index }: QuotaTable, key: Buffer): readonly StoredQuota[] {
+  return itemsCovering(index, key);
 }

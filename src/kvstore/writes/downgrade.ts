@@ -26,6 +26,7 @@ import { blockOf, markChanged } from '../state/session-table.ts';
 import type { StoreState } from '../state/store-state.ts';
 import { dropAllStamps } from '../state/time-index.ts';
 import { dropV2, hasNodes } from '../state/v2-table.ts';
+import { limitCountsMax } from './change-quotas.ts';
 import { hasOversized } from './oversized.ts';
 import { startLimitingResponses } from './sessions.ts';
 
@@ -114,6 +115,10 @@ function checkUnsupportedData(state: StoreState, version: number): ErrorCode | 0
   if (version < DATA_VERSIONS.oversized && hasOversized(state))
     return ErrorCode.DowngradeHasOutsized;
   if (version < DATA_VERSIONS.quotas && hasLimits(state.quotaTable))
+    return ErrorCode.DowngradeHasQuotas;
+  const { quotas, rateLimits } = state.quotaTable;
+  const countsMax = limitCountsMax(version);
+  if (quotas.length > countsMax.quotas || rateLimits.length > countsMax.rateLimits)
     return ErrorCode.DowngradeHasQuotas;
   return 0;
 }

@@ -16,7 +16,7 @@ import type { TrackedWatches } from './tracked-watches.ts';
 /** Watches, samples or connections that are visited per event-loop iteration. */
 const STEP_ITEMS_MAX = 1_000;
 
-/** Watches that are recounted per iteration. Each is compared with up to RATE_LIMITS_MAX limits. */
+/** Watches that are recounted per iteration. Each is looked up among the limits. */
 const STEP_RECOUNTS_MAX = 100;
 
 /** The description of a new connection. */

@@ -10,8 +10,9 @@ import type { Limits } from '../../../include/limits.ts';
 import type { Log } from '../../../include/log.ts';
 import type { OwnRequest } from '../../../include/rpc.ts';
 import type { Clock } from '../../base/clock.ts';
-import { hasPrefix } from '../../base/key-prefix.ts';
+import { indexPrefixes, itemsCovering, type PrefixIndex } from '../../base/prefix-index.ts';
 import { printable } from '../../base/printable.ts';
+import { compareSubjects } from '../../model/quotas.ts';
 import { ProtectedKeys } from '../../rpc/codecs/protected-keys.ts';
 import { someRange } from '../../rpc/codecs/request-keys.ts';
 import type { Caller } from './caller.ts';
@@ -51,6 +52,8 @@ export class RateLimits {
   readonly #protected: ProtectedKeys;
   #stored: readonly RateLimit[] = [];
   #all = NO_LIMITERS;
+  #byPrefix: PrefixIndex<Limiter> = [];
+  readonly #byUser: Map<string, Limiter> = new Map();
   #limitsWatches = false;
   #createdCount = 0;
 
@@ -76,21 +79,23 @@ export class RateLimits {
 
   /** Returns the limits that apply to a request. */
   forRequest({ user }: Caller, request: OwnRequest): readonly Limiter[] {
-    const keys: KeySpan[] = [];
+    if (this.all.length === 0) return NO_LIMITERS;
+    let limiters: Limiter[] | undefined;
     someRange(request, (key, rangeEnd) => {
-      keys.push({ key, rangeEnd });
+      limiters ??= [];
+      for (const limiter of this.#covering(user, key, rangeEnd)) {
+        if (!limiters.includes(limiter)) limiters.push(limiter);
+      }
       return false;
     });
-    return this.all.filter((limiter) =>
-      keys.length === 0
-        ? limiter.user === user
-        : keys.some((range) => this.#covers(limiter, user, range)),
-    );
+    if (limiters !== undefined) return limiters;
+    const own = this.#byUser.get(user);
+    return own === undefined ? NO_LIMITERS : [own];
   }
 
   /** Returns the limits that count a watch. */
-  forWatch({ user }: Caller, range: KeySpan): readonly Limiter[] {
-    return this.#all.filter((each) => each.limit.watchesMax > 0 && this.#covers(each, user, range));
+  forWatch({ user }: Caller, { key, rangeEnd }: KeySpan): readonly Limiter[] {
+    return this.#covering(user, key, rangeEnd).filter(({ limit }) => limit.watchesMax > 0);
   }
 
   /**
@@ -132,26 +137,36 @@ export class RateLimits {
     return undefined;
   }
 
-  #covers(
-    { user: limited, limit: { target } }: Limiter,
-    user: string,
-    { key, rangeEnd }: KeySpan,
-  ): boolean {
-    if (limited === undefined ? !hasPrefix(key, target) : limited !== user) return false;
-    if (!this.#protected.has(key, rangeEnd)) return true;
-    return limited === undefined && this.#protected.has(target);
+  #covering(user: string, key: Buffer, rangeEnd: Buffer): readonly Limiter[] {
+    const onPrefixes = itemsCovering(this.#byPrefix, key);
+    if (this.#protected.has(key, rangeEnd)) {
+      return onPrefixes.filter(({ limit }) => this.#protected.has(limit.target));
+    }
+    const own = this.#byUser.get(user);
+    return own === undefined ? onPrefixes : [own, ...onPrefixes];
   }
 
+  /** A change leaves the buckets of all other limits as they are. */
   #follow(stored: readonly RateLimit[]): void {
-    const nameOf = ({ scope, target }: RateLimit): string => scope + target.toString('latin1');
-    const before = new Map(this.#all.map((limiter) => [nameOf(limiter.limit), limiter]));
     const limitedWatches = this.#limitsWatches;
+    const before = this.#all;
+    let slot = 0;
     this.#stored = stored;
+    // Both lists are sorted.
     this.#all = stored.map((limit) => {
-      const limiter = before.get(nameOf(limit));
-      limiter?.update(limit);
-      return limiter ?? new Limiter(limit, this.#createdCount++ % 2 ** 31);
+      while (slot < before.length && compareSubjects(before[slot]!.limit, limit) < 0) slot += 1;
+      const known = before[slot];
+      if (known === undefined || compareSubjects(known.limit, limit) > 0) {
+        return new Limiter(limit, this.#createdCount++ % 2 ** 31);
+      }
+      if (known.limit !== limit) known.update(limit);
+      slot += 1;
+      return known;
     });
+    const onPrefixes = this.#all.filter(({ user }) => user === undefined);
+    this.#byPrefix = indexPrefixes(onPrefixes, ({ limit }) => limit.target);
+    this.#byUser.clear();
+    for (const each of this.#all) if (each.user !== undefined) this.#byUser.set(each.user, each);
     this.#limitsWatches = stored.some(({ watchesMax }) => watchesMax > 0);
     if (limitedWatches || this.#limitsWatches) this.#recountWatches();
   }

@@ -12,13 +12,22 @@ import type { Auth, RateLimit } from '../../../include/kvstore.ts';
 /** Hexadecimal digits of an id. With fewer, two of a cluster's limits could share one. */
 const ID_DIGITS = 12;
 
-/** Returns the id of the quota on a prefix, or of a rate limit. */
+/** The ids by their limit's target. Hashing all at each scrape would stall the node. */
+const known = new WeakMap<Buffer, { readonly key: Buffer | bigint; readonly id: string }>();
+
+/** Returns the id of a quota or rate limit. @param target the store's own, which no two share */
 export function limitIdOf(
   auth: Pick<Auth, 'secret'>,
   clusterId: bigint,
   scope: RateLimit['scope'] | 'quota',
   target: Buffer,
 ): string {
-  const hash = createHash('sha256').update(auth.secret() ?? String(clusterId));
-  return hash.update(scope).update(target).digest().toString('hex').slice(0, ID_DIGITS);
+  const secret = auth.secret();
+  const key = secret ?? clusterId;
+  const cached = known.get(target);
+  if (cached?.key === key) return cached.id;
+  const hash = createHash('sha256').update(secret ?? String(clusterId));
+  const id = hash.update(scope).update(target).digest().toString('hex').slice(0, ID_DIGITS);
+  known.set(target, { key, id });
+  return id;
 }

@@ -448,9 +448,14 @@ export const LOADS: ReadonlyMap<RequestType, readonly Load[]> = new Map([
   [
     F.QuotaChange,
     [
-      native(F.QuotaChange, 'a quota', (slot) => quotaOn(`${slot % 1_001}`.padEnd(1_000, 'q')), {
-        count: PREFIX_QUOTAS_MAX + 1,
-      }),
+      native(
+        F.QuotaChange,
+        'a quota',
+        (slot) => quotaOn(`${slot % (PREFIX_QUOTAS_MAX + 1)}`.padEnd(1_000, 'q')),
+        {
+          count: PREFIX_QUOTAS_MAX + 1,
+        },
+      ),
     ],
   ],
   [F.QuotaList, [native(F.QuotaList, 'all')]],

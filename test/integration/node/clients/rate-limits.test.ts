@@ -91,6 +91,16 @@ t.test("small requests of every protocol pass a large response's debt", async (t
   await Promise.all(large);
 });
 
+t.test("a change of one limit does not forgive another's debt", async (t) => {
+  const { client } = await startStage(t);
+  await client.setRateLimit({ prefix: 'b' }, { ...TINY, isLogOnly: true });
+  await client.put('b', VALUE);
+  for (const prefix of 'ac') await client.setRateLimit({ prefix }, { watchesMax: 1 });
+  await client.deleteRateLimit({ prefix: 'a' });
+  await client.put('b', VALUE);
+  t.match(await metricsOf(client), /exceeded_total{.*mode="log-only"} 1/);
+});
+
 t.test('a RangeStream is one request', async (t) => {
   const { client, gateways } = await startStage(t);
   for (const key of 'abc') await client.put(`big/${key}`, Buffer.alloc(STREAM_PAGE_BYTES));

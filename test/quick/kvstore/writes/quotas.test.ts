@@ -6,13 +6,16 @@
 import t from 'tap';
 import {
   DowngradeAction,
-  PREFIX_QUOTAS_MAX,
+  OLD_PREFIX_QUOTAS_MAX,
+  OLD_RATE_LIMITS_MAX,
+  RATE_LIMITS_MAX,
   type Store,
   Table,
   type TxnOp,
 } from '../../../../include/kvstore.ts';
 import { ErrorCode } from '../../../../include/rpc.ts';
 import {
+  deleteLimitRequest,
   deleteQuotaRequest,
   setLimitRequest,
   setQuotaRequest,
@@ -178,10 +181,37 @@ t.test('quotas are limited in number, and leave the list of rate limits alone', 
   const { quotas } = await openFull();
   const rateLimits = quotas.rateLimits();
   const set = (prefix: string) => quotas.change(setQuotaRequest(prefix, { softKeys: 1 }));
-  for (let count = 1; count < PREFIX_QUOTAS_MAX; count += 1) set(String(count));
+  for (let count = 1; count < OLD_PREFIX_QUOTAS_MAX; count += 1) set(String(count));
   t.equal(set('more'), ErrorCode.TooManyLimits);
   t.type(set('a/'), 'object');
   t.equal(quotas.rateLimits(), rateLimits);
   quotas.change(setLimitRequest({ user: 'a' }, { watchesMax: 1 }));
   t.strictSame([rateLimits.length, quotas.rateLimits().length], [0, 1]);
+});
+
+t.test('more limits need the cluster version, and keep it from a downgrade', async (t) => {
+  const store = await openFull();
+  const { quotas } = store;
+  const version = RULE_VERSIONS['many-limits'];
+  const setQuota = (slot: number) => quotas.change(setQuotaRequest(`${slot}`, { softKeys: 1 }));
+  const setLimit = (slot: number) =>
+    quotas.change(setLimitRequest({ user: `${slot}` }, { watchesMax: 1 }));
+  const validate = () =>
+    store.downgrade({ action: DowngradeAction.Validate, version: version - 1 });
+  store.raiseClusterVersion(version - 1);
+  for (let slot = 1; slot < OLD_PREFIX_QUOTAS_MAX; slot += 1) setQuota(slot);
+  for (let slot = 1; slot <= OLD_RATE_LIMITS_MAX; slot += 1) setLimit(slot);
+  t.strictSame([setQuota(0), setLimit(0)], [ErrorCode.TooManyLimits, ErrorCode.TooManyLimits]);
+  store.raiseClusterVersion(version);
+  t.type(setQuota(0), 'object');
+  t.equal(validate(), ErrorCode.DowngradeHasQuotas);
+  quotas.change(deleteQuotaRequest('0'));
+  t.type(setLimit(0), 'object');
+  t.equal(validate(), ErrorCode.DowngradeHasQuotas);
+  quotas.change(deleteLimitRequest({ user: '0' }));
+  t.type(validate(), 'object');
+  for (let slot = 1; slot <= RATE_LIMITS_MAX; slot += 1) setLimit(slot);
+  t.equal(setLimit(0), ErrorCode.TooManyLimits);
+  t.type(setLimit(1), 'object');
+  t.equal(quotas.rateLimits().length, RATE_LIMITS_MAX);
 });

@@ -5,6 +5,8 @@ import {
   AuthAction,
   type AuthRequest,
   CLUSTER,
+  OLD_PREFIX_QUOTAS_MAX,
+  OLD_RATE_LIMITS_MAX,
   PREFIX_QUOTAS_MAX,
   QuotaAction,
   type QuotaChange,
@@ -187,6 +189,18 @@ export class LargeMember {
     };
     Object.assign(store, { put: replacement });
     await this.fill([{ type: FrameType.Put, body: putOf('changed', '') }]);
+  }
+
+  /** Deletes the quotas and rate limits that are too many for the previous release. */
+  keepOldLimits(): Promise<void> {
+    return this.change(({ quotas }) => {
+      for (const { prefix } of quotas.list().slice(OLD_PREFIX_QUOTAS_MAX)) {
+        must(quotas.change({ action: QuotaAction.DeleteQuota, prefix }));
+      }
+      for (const limit of quotas.rateLimits().slice(OLD_RATE_LIMITS_MAX)) {
+        must(quotas.change({ action: QuotaAction.DeleteLimit, limit }));
+      }
+    });
   }
 
   /** Puts `count` keys under a prefix. */

@@ -230,7 +230,8 @@ export const CASES: readonly {
       ),
     },
   ],
-  [FrameType.QuotaList, { all: plain }],
+  // PREFIX_QUOTAS_MAX and RATE_LIMITS_MAX, each checked against the user's roles.
+  [FrameType.QuotaList, { all: allow(2, plain) }],
   [
     FrameType.QuotaChange,
     {
@@ -273,7 +274,7 @@ export const CASES: readonly {
   [FrameType.Standing, { all: plain }],
   [FrameType.Observe, { all: plain }],
   // PREFIX_QUOTAS_MAX and RATE_LIMITS_MAX.
-  [FrameType.Metrics, { all: allow(2, plain) }],
+  [FrameType.Metrics, { all: allow(4, plain) }],
   [FrameType.Activity, { all: allow(2, plain) }],
   [FrameType.LogTail, { all: plain }],
   [FrameType.Debug, { settings: of({ profileMs: 0 }) }],
@@ -315,7 +316,7 @@ export const CASES: readonly {
   [
     FrameType.Downgrade,
     {
-      'to the previous release': of({
+      'to the previous release': after((large) => large.keepOldLimits(), {
         action: DowngradeAction.Enable,
         version: PROTOCOL_VERSION - 1,
       }),
