@@ -608,7 +608,7 @@ function writeBytesOf({ kind, request }: LinkCall): number {
 
 function isLongTask(call: LinkCall | typeof ABANDONED | undefined): boolean {
   const type = typeof call === 'object' ? replyTypeOf(call.request) : undefined;
-  return type === FrameType.HashKv || type === FrameType.Defragment;
+  return type === FrameType.HashKv || type === FrameType.Defragment || type === FrameType.Debug;
 }
 
 function describeEnd(reason: CloseReason, error: KvorumError | undefined): string {

@@ -176,13 +176,14 @@ t.test('reads fail over from a node that stops responding', async (t) => {
   await client.status();
 });
 
-for (const method of ['hashKv', 'defragment']) {
+for (const method of ['hashKv', 'defragment', 'debug']) {
   t.test(`${method} outlasts a stall of its node, but not a minute of silence`, async (t) => {
     const node = await startFakeNode(0, () => {});
     const clock = new ManualClock();
     const client = connectTo(t, [node], {}, { clock });
     let failure: unknown;
-    client[method]({ endpoint: node.endpoint, timeoutMs: 600_000 }).catch((error) => {
+    const leading = method === 'debug' ? [{ profileMs: 1_000 }] : [];
+    client[method](...leading, { endpoint: node.endpoint, timeoutMs: 600_000 }).catch((error) => {
       failure = error;
     });
     await until(() => node.requests.length > 0);
