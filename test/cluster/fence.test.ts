@@ -44,6 +44,7 @@ t.test('a fence holds on every member and in every protocol, also after a restar
     };
     await until(send('POST', '/v3/kv/put', '{"key":"YQ=="}'), { pause: nextPoll });
     await until(send('PUT', '/v2/keys/a', 'value=1'), { pause: nextPoll });
+    t.equal((await fetch(`http://127.0.0.1:${port}/v2/keys/a`, { method: 'PUT' })).status, 403);
   }
   t.match(await runAt(follower, 'status'), { code: 0, output: 'This cluster is fenced' });
   t.match(await runAt(follower, 'status -w json'), { output: '"isFenced":true' });

@@ -138,6 +138,7 @@ const RESTRICTED: ReadonlyMap<ErrorCode, number> = new Map([
   [ErrorCode.RateLimited, 429],
   [ErrorCode.TooManyWatches, 429],
   [ErrorCode.ClientBlocked, 403],
+  [ErrorCode.ReadOnlyCopy, 403],
 ]);
 
 /** Maps a node error, which has no v2 code of its own, to the closest v2 error. */
