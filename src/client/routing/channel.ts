@@ -150,7 +150,9 @@ export class Channel<Known extends Nodes = Nodes> implements LinkOwner {
     // A gateway has no other node. As in etcd, its reads wait for a snapshot however long it takes.
     const awaitsSnapshot = error.code === ErrorCode.SnapshotFailed && this.options.awaitsReads;
     const isCorrupt = error.code === ErrorCode.CorruptCluster || error.code === ErrorCode.DataLoss;
-    const isFinal = isOnlyFor(call, link) || (isCorrupt && this.nodes.isSole);
+    // A redirect may lead to a peer URL too, and the client then returns to its own endpoint.
+    const isPeerUrl = error.code === ErrorCode.LearnerRefused && link === this.nodes.all[0];
+    const isFinal = isOnlyFor(call, link) || ((isCorrupt || isPeerUrl) && this.nodes.isSole);
     if (isFinal || !mayRetry(call, error)) {
       return dispatcher.fail(call, rejectedError(call, error), true);
     }

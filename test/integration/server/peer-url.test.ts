@@ -6,6 +6,7 @@ import t from 'tap';
 import type { ClientOptions } from '../../../include/client.ts';
 import { NO_LOG } from '../../../include/log.ts';
 import { Role } from '../../../include/node.ts';
+import { ErrorCode } from '../../../include/rpc.ts';
 import { createClient } from '../../../src/client/create-client.ts';
 import { startServer } from '../../../src/server/server.ts';
 import { runCommand } from '../../support/cluster/processes.ts';
@@ -64,6 +65,14 @@ t.test('a peer URL serves no keys, snapshots or changes, and names the remedy', 
   );
   t.equal(String((await first.get('k'))?.value), 'old');
   t.equal((await first.members()).members.length, 3);
+});
+
+t.test('a client whose only endpoint is a peer URL fails at once, also with a watch', async (t) => {
+  const client = clientAt(peers[0]!);
+  const refusal = { code: ErrorCode.LearnerRefused, message: /client URL/ };
+  await t.rejects(client.get('k'), refusal);
+  await t.rejects(client.put('k', 'new'), refusal);
+  await t.rejects(client.watch('k').created, { message: /client URL/ });
 });
 
 t.test('commands and the web UI reach every member through one client URL', async (t) => {

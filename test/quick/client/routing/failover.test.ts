@@ -112,7 +112,6 @@ const retried = [
   ['no leader', ErrorCode.NoLeader],
   ['not leader', ErrorCode.NotLeader],
   ['too many requests', ErrorCode.TooManyRequests],
-  ['learner', ErrorCode.LearnerRefused],
 ] as const;
 for (const [name, code] of retried) {
   t.test(`a put rejected with "${name}" is retried`, async (t) => {
@@ -126,6 +125,14 @@ for (const [name, code] of retried) {
     t.equal(node.requests.length, 4);
   });
 }
+
+t.test('a put that a peer URL rejects is retried at another endpoint', async (t) => {
+  const peer = await startFakeNode(0, ({ reject }) => reject(ErrorCode.LearnerRefused));
+  const other = await startFakeNode(1, serve(1));
+  const client = connectTo(t, [peer, other], {}, { random: { below: () => 0 } });
+  t.equal((await client.put('a', '1')).nodeId, 1);
+  t.equal(peer.requests.length, 1);
+});
 
 const unknown = [
   ['timed out', ErrorCode.TimedOut],
