@@ -172,7 +172,8 @@ async function runLine(
     throw word === 'help' ? new HelpRequest(rest) : unknownCommand(word);
   }
   if ('subcommands' in command) rejectSubcommand(argv, command);
-  if (!context.isEtcdctl) checkClientVariables(context.terminal.environment, line);
+  if (!context.isEtcdctl && !command.isOffline)
+    checkClientVariables(context.terminal.environment, line);
   if ('run' in command) await command.run(argv, withFormat(context, command, argv), loadTable);
 }
 

@@ -131,6 +131,7 @@ const saveCommand = defineCommand({
 
 const snapshotStatusCommand = defineCommand({
   summary: 'print the hash, revision, key count and size of a snapshot file',
+  isOffline: true,
   usage: '<file> [flags]',
   flags: SNAPSHOT_READ_FLAGS,
   examples: ['kvorum snapshot status backup.db -w table'],
@@ -168,6 +169,7 @@ const restoreCommand = defineCommand({
 
 const hashkvCommand = defineCommand({
   summary: 'print the hash of the key history in an etcd snapshot, as etcd computes it',
+  isOffline: true,
   usage: '<file> [flags]',
   flags: {
     ...SNAPSHOT_READ_FLAGS,

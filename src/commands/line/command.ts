@@ -49,6 +49,8 @@ export type Description<F extends Flags = Flags> = {
    * own. Default: the parent's.
    */
   readonly json?: 'messages' | undefined;
+  /** True if it uses no cluster and no data directory, so misspelt variables cannot mislead it. */
+  readonly isOffline?: boolean | undefined;
   /** True if the command cannot run inside `kvorum shell`. */
   readonly isStandalone?: boolean;
 };
@@ -88,6 +90,7 @@ export function subcommandsOf(parent: NamedCommand): Map<string, NamedCommand> {
       {
         byteArguments: parent.byteArguments,
         json: parent.json,
+        isOffline: parent.isOffline,
         ...command,
         words: [...parent.words, word],
         flags: { ...command.flags, ...parent.flags },

@@ -149,6 +149,7 @@ function readDays(text: string): number {
 
 export const command: Command = defineCommand({
   summary: 'issue, renew and inspect TLS certificates',
+  isOffline: true,
   usage: '<command>',
   examples: ['kvorum cert init', 'kvorum cert issue --client alice'],
   subcommands: { init: initCommand, issue: issueCommand, renew: renewCommand, show: showCommand },

@@ -83,6 +83,7 @@ export function completionScript(args: readonly string[], program = 'kvorum'): s
 
 export const command: Command = defineCommand({
   summary: 'print a shell completion script',
+  isOffline: true,
   usage: `${SHELLS.join('|')}`,
   examples: ['source <(kvorum completion bash)', 'kvorum completion fish | source'],
   isStandalone: true,

@@ -7,6 +7,7 @@ import { type Command, defineCommand } from '../line/command.ts';
 
 export const command: Command = defineCommand({
   summary: 'print the kvorum, protocol and Node.js versions',
+  isOffline: true,
   usage: '',
   json: 'messages',
   examples: ['kvorum version'],

@@ -66,6 +66,14 @@ t.test("a client command rejects a misspelling, but not an application's variabl
   t.match(await runCommand(['etcdctl', 'del'], { environment }), { err: /needs one argument/ });
 });
 
+t.test('a command that needs no cluster ignores misspelled variables', async (t) => {
+  const environment = { KVORUM_CERTS: 'x' };
+  for (const line of ['version', 'completion bash'])
+    t.match(await runCommand(line.split(' '), { environment }), { exitCode: 0 }, line);
+  for (const line of ['snapshot status /missing', 'cert show /missing'])
+    t.match(await runCommand(line.split(' '), { environment }), { err: '/missing' }, line);
+});
+
 t.test('kvorum etcd rejects a misspelled data directory or protection', async (t) => {
   for (const name of ['DATADIR', 'DAT_DIR', 'BACKUP_TARGT', 'BACKUP_RECIPIENT']) {
     await t.rejects(readOptions([], setAll('ETCD_', name)), { message: `setting ETCD_${name} ` });
