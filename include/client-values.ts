@@ -98,7 +98,7 @@ export type UpdateOptions = WriteOptions & {
 /** The result of `update`. */
 export type Updated<T> = {
   readonly value: T;
-  /** The revision at which the key received this value. */
+  /** The revision at which the key received this value, or 0 if it has stayed missing. */
   readonly revision: number;
 };
 

@@ -161,7 +161,10 @@ async function update<T>(
   for (let conflictCount = 0; ; conflictCount += 1) {
     const pair = await client.get(key, call);
     const history = runtimeOf(client).restoredSignal();
-    const { value, bytes } = await applyChange(typed, codec, pair?.value, run, mode);
+    const created = pair === undefined ? await run(undefined) : undefined;
+    if (pair === undefined && created === undefined) return { value: created as T, revision: 0 };
+    const edit = pair === undefined ? async () => created as T : run;
+    const { value, bytes } = await applyChange(typed, codec, pair?.value, edit, mode);
     if (history.aborted) continue;
     if (pair?.value.equals(bytes)) return { value, revision: pair.modRevision };
     const expected = { modRevision: pair?.modRevision ?? 0 };

@@ -63,3 +63,16 @@ t.test("a schema's or a codec's report on a stored value is only in the details"
   }
   await t.rejects(client.json('', { schema }).put('new', 5), /received 5/, "a put's own value");
 });
+
+t.test('an update that returns undefined writes nothing, and only for a missing key', async (t) => {
+  for (const values of [client.json(), client.text()]) {
+    const updated = await values.update('missing', (current) => current);
+    t.strictSame(updated, { value: undefined, revision: 0 });
+  }
+  t.equal(await client.get('missing'), undefined);
+  await client.put('present', '1');
+  await t.rejects(
+    client.json().update('present', () => undefined),
+    /cannot represent undefined/,
+  );
+});
