@@ -138,6 +138,7 @@ export async function follow(
 ): Promise<Outcome> {
   const { isFromEtcd } = clusters;
   const { client } = clusters.kvorum;
+  finish.addEventListener('abort', () => task.hurry());
   const claim = isFromEtcd
     ? await task
         .retry('the destination', () => claimCopy(client, CopyAction.Claim))

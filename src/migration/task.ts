@@ -28,6 +28,7 @@ export class Task {
   readonly #observer: Observer;
   readonly #isBrief: boolean;
   readonly #warnings: Set<string> = new Set();
+  #isPatient: boolean;
   #step = '';
   #reportedMs: number;
 
@@ -38,20 +39,26 @@ export class Task {
     this.#observer = observer;
     this.#reportedMs = clock.nowMs();
     this.#isBrief = isBrief;
+    this.#isPatient = !isBrief;
   }
 
   /** Runs `attempt` until it succeeds or fails for good. */
   retry<T>(serverName: ClusterName, attempt: () => Promise<T>): Promise<T> {
-    const untilMs = this.clock.nowMs() + (this.#isBrief ? PATIENCE_MS : Number.POSITIVE_INFINITY);
+    const untilMs = this.clock.nowMs() + PATIENCE_MS;
     const onWarning = (text: string): void => this.log(text);
     return retryTransient({ serverName, signal: this.signal, onWarning }, () =>
       attempt().catch((error: unknown) => {
-        if (!isUnavailable(error) || this.clock.nowMs() < untilMs) throw error;
+        if (!isUnavailable(error) || this.#isPatient || this.clock.nowMs() < untilMs) throw error;
         throw new MigrationError(`${serverName} is unavailable: ${error.message}`, {
           cause: error,
         });
       }),
     );
+  }
+
+  /** From now on, gives up on an unavailable cluster as a brief task does. */
+  hurry(): void {
+    this.#isPatient = false;
   }
 
   /** Reports progress. Throws if the task has been cancelled. */
