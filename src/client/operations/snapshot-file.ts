@@ -132,5 +132,5 @@ export function decodeSnapshotTrailer(bytes: Buffer, sizeBytes: number): Snapsho
 
 /** Returns the error for an invalid snapshot file. */
 export function invalidSnapshot(reason: string): KvorumError {
-  return new KvorumError(ErrorCode.FrameMalformed, `not a valid kvorum snapshot: ${reason}`);
+  return new KvorumError(ErrorCode.FrameMalformed, `not a valid snapshot: ${reason}`);
 }

@@ -98,6 +98,10 @@ export async function readEtcdctl(
     const { completionScript } = await import('../tools/completion.ts');
     return { answer: completionScript(args.slice(place + 1), program) };
   }
+  if (program === 'etcdutl' && command === 'migrate') {
+    const reason = "not supported, because kvorum does not use etcd's storage versions";
+    throw new CommandError(ExitCode.BadFeature, `migrate: ${reason}`);
+  }
   const subcommand = `${command} ${args[nextPlace]}`;
   const unsupportedReason =
     UNSUPPORTED_COMMANDS.get(command) ?? UNSUPPORTED_COMMANDS.get(subcommand);

@@ -84,3 +84,8 @@ t.test('a file truncated at any length is rejected by its size or its trailer', 
     });
   }
 });
+
+t.test("a file of no known format, which may be etcd's, is not called kvorum's", async (t) => {
+  const message = 'not a valid snapshot: the file format is not recognized';
+  t.throws(() => decodeSnapshotHeader(Buffer.alloc(24)), { message });
+});

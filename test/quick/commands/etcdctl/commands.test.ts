@@ -12,6 +12,7 @@ import {
 } from '../../../../src/commands/etcdctl/etcdctl.ts';
 import { GLOBAL_FLAGS } from '../../../../src/commands/line/settings.ts';
 import { loadTable } from '../../../../src/commands/table/commands.ts';
+import { runCommand } from '../../../support/commands/fake-terminal.ts';
 
 const PROGRAM_COMMANDS = await loadTable();
 
@@ -104,4 +105,9 @@ t.test('every command of etcdctl and etcdutl is known, with every flag', async (
   for (const flag of GLOBAL.split(' ')) {
     t.ok(flag in { ...GLOBAL_FLAGS, ...DISCOVERY_FLAGS, ...IGNORED_FLAGS }, `--${flag}`);
   }
+});
+
+t.test("etcdutl's migrate is not taken for kvorum's", async (t) => {
+  const line = ['etcdutl', 'migrate', '--data-dir', 'x', '--target-version', '3.5'];
+  t.match(await runCommand(line), { err: 'Error: migrate: not supported' });
 });
