@@ -11,6 +11,7 @@ import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import { Writable } from 'node:stream';
 import type { Client } from '../../../include/client.ts';
+import { codeOf } from '../../base/errors.ts';
 import { messageLine } from '../../base/printable.ts';
 import { readUserBytes } from '../../base/user-file.ts';
 import { rejectPositionals } from '../line/arguments.ts';
@@ -86,7 +87,7 @@ async function runInteractive(
     output: screen,
     terminal: true,
     prompt: 'kvorum> ',
-    history: loadHistory(path),
+    history: loadHistory(path, terminal),
     historySize: HISTORY_LINES_MAX,
     removeHistoryDuplicates: true,
     completer: (line: string, callback: (failure: null, found: Completion) => void) => {
@@ -185,14 +186,16 @@ function historyPath(environment: Readonly<Record<string, string | undefined>>):
 }
 
 /** Reads the history, newest first; empty when there is none. */
-function loadHistory(path: string): string[] {
+function loadHistory(path: string, terminal: Terminal): string[] {
   try {
     const lines = readUserBytes(path).toString().split('\n');
     return lines
       .filter((line) => line !== '')
       .slice(-HISTORY_LINES_MAX)
       .reverse();
-  } catch {
+  } catch (cause) {
+    if (codeOf(cause) === 'EFBIG')
+      terminal.writeError(`Warning: ${path} is too large, so the next command replaces it\n`);
     return [];
   }
 }

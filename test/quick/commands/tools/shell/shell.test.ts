@@ -83,3 +83,11 @@ t.test('import from stdin is rejected in a shell', async (t) => {
   t.equal(err, 'Error: import command needs a file argument inside kvorum shell\n');
   t.equal(exitCode, 128);
 });
+
+t.test('a history that is too large to load gets a warning', async (t) => {
+  const { environment } = await startOneNode(t);
+  const shell = startShell({ ...environment, KVORUM_HISTORY: '/dev/zero' });
+  await shell.printed('kvorum> ');
+  shell.input.write('exit\r');
+  t.match(await shell.ended, { err: 'Warning: /dev/zero is too large' });
+});
