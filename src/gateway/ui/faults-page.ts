@@ -13,36 +13,39 @@ import {
 } from '../../../include/raft-view.ts';
 import { isObject, tryParseJson } from '../../base/objects.ts';
 import { RpcError } from '../calls/call.ts';
-import type { NodeClient } from '../calls/node-client.ts';
 import type { Exchange } from '../http/exchange.ts';
-import { checkObservePermission, isDenial } from './observe-permission.ts';
+import type { LivePage } from './live-page.ts';
+import { isDenial } from './observe-permission.ts';
 import { respondJson } from './respond-json.ts';
 
 /** Injects faults into a development cluster. */
 export type FaultSwitch = {
   /** Returns the active faults. */
   readonly view: () => FaultsView;
-  /** Applies the faults in order, and resolves when all are applied. */
-  readonly run: (faults: readonly Fault[]) => Promise<void>;
+  /** Applies a caller's faults in order, and resolves when all are applied. */
+  readonly run: (faults: readonly Fault[], caller: string) => Promise<void>;
+  /** Returns the caller whose faults were applied last, through any gateway. */
+  readonly lastCaller: () => string | undefined;
 };
 
 /**
  * Applies the requested faults, then responds. Requires permission to observe the cluster. If no
- * member is available to check that permission, any caller is allowed, so that faults can be
- * undone.
+ * member is available to check that permission, only the last permitted caller may go on, so that
+ * it can undo its faults.
  */
 export function handleFaults(
-  node: NodeClient,
+  live: Pick<LivePage, 'checkPermission'>,
   faults: FaultSwitch,
   exchange: Exchange,
 ): Promise<void> {
   return respondJson(exchange, async (caller) => {
-    const rejection = await checkObservePermission(node, caller);
-    if (rejection !== undefined && isDenial(rejection)) throw rejection;
+    const rejection = await live.checkPermission(caller);
+    const name = JSON.stringify([caller.principal]);
+    if (rejection && (isDenial(rejection) || name !== faults.lastCaller())) throw rejection;
     const list = readFaults(new URLSearchParams(exchange.search).get('do') ?? '');
     if (list === undefined)
       throw new RpcError(GrpcCode.InvalidArgument, 'parameter "do" must be a JSON array of faults');
-    await faults.run(list);
+    await faults.run(list, name);
     return {};
   });
 }

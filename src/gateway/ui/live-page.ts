@@ -87,7 +87,7 @@ export class LivePage {
       this.#removeViewer(exchange);
     };
     exchange.listener = { ...IDLE_LISTENER, onClosed };
-    const rejection = await this.#checkPermission(caller);
+    const rejection = await this.checkPermission(caller);
     if (isGone) return;
     if (rejection !== undefined && isDenial(rejection))
       return respondJsonError(exchange, rejection);
@@ -191,7 +191,7 @@ export class LivePage {
   }
 
   /** Like `checkObservePermission`, but tries each member until one has decided. */
-  async #checkPermission(caller: Caller): Promise<KvorumError | undefined> {
+  async checkPermission(caller: Caller): Promise<KvorumError | undefined> {
     let rejection = await checkObservePermission(this.#node, caller);
     for (const { id, endpoint, seen } of this.#members.values()) {
       if (rejection === undefined || isDenial(rejection)) break;
@@ -209,7 +209,7 @@ export class LivePage {
 
   /** Ends the stream of a viewer whose permission is denied. Unavailability is not a denial. */
   async #check(exchange: Exchange, viewer: Viewer): Promise<void> {
-    const rejection = await this.#checkPermission(viewer.caller);
+    const rejection = await this.checkPermission(viewer.caller);
     if (rejection === undefined) viewer.isAuthorized = true;
     else if (isDenial(rejection)) {
       exchange.end();

@@ -85,7 +85,7 @@ export function createUiPages(sources: UiSources): {
   if (faults !== undefined) {
     pages.set(
       '/ui/faults',
-      put((exchange) => void handleFaults(node, faults, exchange)),
+      put((exchange) => void handleFaults(live, faults, exchange)),
     );
   }
   for (const [path, page] of filePages()) pages.set(path, page);

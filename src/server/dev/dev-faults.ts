@@ -2,7 +2,7 @@
 
 import type { NodeId } from '../../../include/node.ts';
 import { DEMO_PREFIX, type Fault, type FaultsView } from '../../../include/raft-view.ts';
-import type { FaultSwitch } from '../../gateway/ui/faults-page.ts';
+import type { Injector } from '../threads/fault-channel.ts';
 import type { NodeThreadMessage } from './dev-messages.ts';
 
 /** A member into which faults can be injected. */
@@ -19,7 +19,7 @@ export type FaultTarget = {
 };
 
 /** Injects faults into members and tracks which faults are active. */
-export class FaultInjector implements FaultSwitch {
+export class FaultInjector implements Injector {
   readonly #members: readonly FaultTarget[];
   readonly #frozen: Set<NodeId> = new Set();
   readonly #killed: Set<NodeId> = new Set();

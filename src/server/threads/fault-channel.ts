@@ -11,11 +11,23 @@ const CHANNEL = 'kvorum dev';
 
 /** Messages on the channel. */
 type FaultMessage =
-  /** From a gateway: inject these faults. An empty list only requests the current state. */
-  | { readonly kind: 'do'; readonly thread: number; readonly id: number; readonly faults: Fault[] }
+  /** From a gateway: inject these faults. Without a caller, it only requests the current state. */
+  | {
+      readonly kind: 'do';
+      readonly thread: number;
+      readonly id: number;
+      readonly faults: Fault[];
+      readonly caller: string | undefined;
+    }
   /** From the main thread: the request has completed. */
   | { readonly kind: 'done'; readonly thread: number; readonly id: number }
   | { readonly kind: 'broken'; readonly view: FaultsView };
+
+/** What applies the faults. */
+export type Injector = {
+  readonly view: () => FaultsView;
+  readonly run: (faults: readonly Fault[]) => Promise<void>;
+};
 
 /** Opens a gateway's end of the fault-injection channel. */
 export function openFaultChannel(): FaultSwitch {
@@ -23,30 +35,34 @@ export function openFaultChannel(): FaultSwitch {
   const waiting = new Map<number, () => void>();
   let view: FaultsView = { frozen: [], killed: [], cut: [] };
   let id = 0;
+  let lastCaller: string | undefined;
   channel.onmessage = ({ data }) => {
     const message = data as FaultMessage;
+    if (message.kind === 'do') lastCaller = message.caller ?? lastCaller;
     if (message.kind === 'broken') view = message.view;
     if (message.kind !== 'done' || message.thread !== threadId) return;
     waiting.get(message.id)?.();
     waiting.delete(message.id);
   };
-  const run = (faults: readonly Fault[]): Promise<void> =>
+  const run = (faults: readonly Fault[], caller?: string): Promise<void> =>
     new Promise((resolve) => {
       id += 1;
+      lastCaller = caller;
       waiting.set(id, resolve);
       channel.postMessage({
         kind: 'do',
         thread: threadId,
         id,
         faults: [...faults],
+        caller,
       } satisfies FaultMessage);
     });
   void run([]);
-  return { view: () => view, run };
+  return { view: () => view, run, lastCaller: () => lastCaller };
 }
 
 /** Serves fault requests on the main thread. Returns a function that closes the channel. */
-export function serveFaultChannel({ view, run }: FaultSwitch): () => void {
+export function serveFaultChannel({ view, run }: Injector): () => void {
   const channel = openChannel();
   const post = (message: FaultMessage): void => channel.postMessage(message);
   channel.onmessage = async ({ data }) => {
