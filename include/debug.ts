@@ -3,8 +3,11 @@
 /** The longest CPU profile, in milliseconds. It bounds the samples that a thread keeps. */
 export const PROFILE_MS_MAX = 60_000;
 
-/** Milliseconds beyond a profile's duration for which a member waits for a blocked thread. */
+/** Milliseconds after its node's profile for which a member waits for a blocked thread. */
 export const PROFILE_GRACE_MS = 5_000;
+
+/** Milliseconds that a client allows an overloaded member for starting and ending its profiles. */
+export const PROFILE_DELAY_MS_MAX = 60_000;
 
 /** Requests a member's settings and, unless `profileMs` is 0, a CPU profile of each thread. */
 export type DebugRequest = { readonly profileMs: number };

@@ -30,15 +30,19 @@ export function createThreadProfiler(): ProfileThreads {
       throw new Error('the member is recording another CPU profile; try again when it has ended');
     }
     isRunning = true;
-    // A thread that waits for a hung disk responds only when that returns.
-    const overdue = sleep(durationMs + PROFILE_GRACE_MS, '', UNREFERENCED);
-    const named = async (thread: string, target: Profiled): Promise<ThreadProfile> => {
-      const text = await Promise.race([record(target, durationMs).catch(() => ''), overdue]);
+    const own = record({ startCpuProfile }, durationMs).catch(() => '');
+    // A thread that waits for a hung disk responds only when that returns. Overload delays the
+    // start of every profile, so the others' time counts from the end of this thread's.
+    const overdue = own.then(() => sleep(PROFILE_GRACE_MS, '', UNREFERENCED));
+    const named = async (thread: string, recording: Promise<string>): Promise<ThreadProfile> => {
+      const text = await Promise.race([recording.catch(() => ''), overdue]);
       return { thread, profile: Buffer.from(text) };
     };
     const profiles = await Promise.all([
-      named('node', { startCpuProfile }),
-      ...[...workers].map((each) => named(`${each.threadName}-${each.threadId}`, each)),
+      named('node', own),
+      ...[...workers].map((each) =>
+        named(`${each.threadName}-${each.threadId}`, record(each, durationMs)),
+      ),
     ]);
     isRunning = false;
     return profiles;

@@ -1,7 +1,7 @@
 /** Collects one member's files for `kvorum debug`. No request needs a quorum. */
 
 import type { OperatorClient } from '../../../../include/client.ts';
-import { PROFILE_GRACE_MS } from '../../../../include/debug.ts';
+import { PROFILE_DELAY_MS_MAX } from '../../../../include/debug.ts';
 import type { LoggedEvent } from '../../../../include/log.ts';
 import { KvorumError } from '../../../../include/rpc.ts';
 import { tryParseJson } from '../../../base/objects.ts';
@@ -67,7 +67,7 @@ export async function collectMember(
   });
   if (profileMs === 0) return;
   await attempt('CPU profiles', async () => {
-    const timeoutMs = profileMs + PROFILE_GRACE_MS + requestTimeoutMs;
+    const timeoutMs = profileMs + PROFILE_DELAY_MS_MAX + requestTimeoutMs;
     const { profiles } = await client.debug({ profileMs }, { ...options, timeoutMs });
     if (profiles.length === 0) lack('CPU profiles', 'the member is embedded in an application');
     for (const { thread, profile } of profiles) {
