@@ -4,7 +4,8 @@
  *
  * An alarm is replicated state: it survives restarts and is included in snapshots. The affected
  * member raises it, or the member that compared its store with the others. It stays active until an
- * operator disarms it, or the leader does after repairing a corrupt member.
+ * operator disarms it, or the leader does after repairing a corrupt member. An *automatic* NoSpace,
+ * which the quota has raised, is also disarmed once the store has room again.
  *
  * - NoSpace, on any member: all members reject writes that would grow the store.
  * - Corrupt: the named member stops serving requests; the others continue.
@@ -52,13 +53,16 @@ export const ALARM_KIND_NAMES: Readonly<Record<ReportedAlarm['kind'], string>> =
 /** An alarm. A member has at most one of each kind. */
 export type Alarm = { readonly nodeId: NodeId; readonly kind: AlarmKind };
 
+/** An alarm as the store holds it. */
+export type StoredAlarm = Alarm & { readonly isAutomatic?: true };
+
 /** The operation to perform on an alarm (etcd AlarmAction). */
 export const AlarmAction = { Raise: 1, Disarm: 2 } as const;
 /** One of the values of AlarmAction. */
 export type AlarmAction = (typeof AlarmAction)[keyof typeof AlarmAction];
 
-/** Raises or disarms an alarm. Idempotent. */
-export type AlarmRequest = Alarm & { readonly action: AlarmAction };
+/** Raises or disarms an alarm. Idempotent. If automatic, it never changes an operator's alarm. */
+export type AlarmRequest = StoredAlarm & { readonly action: AlarmAction };
 
 /** The alarm that was raised or disarmed. The list is empty if the alarm to disarm was inactive. */
 export type AlarmResult = { readonly revision: number; readonly alarms: readonly Alarm[] };

@@ -8,6 +8,7 @@
 
 import type { LogTailReport } from './log.ts';
 import type { MemberState } from './member-state.ts';
+import type { Explanation } from './node.ts';
 
 /** The cluster's state at one moment, as reported by its members. */
 export type ClusterView = {
@@ -82,6 +83,10 @@ export type MemberView = {
   /** Database bytes in use, and the quota (0 for none). */
   readonly inUseBytes?: number;
   readonly quotaBytes?: number;
+  /** The lower of the quota and what the member's disk allows. */
+  readonly limitBytes?: number;
+  /** Omitted while the store has room. */
+  readonly nearlyFull?: Explanation;
   /** Active alarms, such as `NOSPACE`. Other members report those of an unreachable one. */
   readonly alarms?: readonly string[];
   /** Omitted while the member serves every request. */

@@ -12,6 +12,8 @@ const SINCE_VERSION = {
   'early-alarm-list': 15,
   /** The reply to QUOTA_LIST ends with the ids of the limits. */
   'limit-ids': 15,
+  /** ALARM_SET may mark an alarm as automatic, and members send ROOM. */
+  room: 15,
   /** An introduction ends with the origin and the durations of the sender's history. */
   tenure: 15,
 };

@@ -6,7 +6,7 @@
  * networking: it applies requests deterministically in the order given, and serves reads.
  */
 
-import type { Alarm, AlarmRequest, AlarmResult } from './alarms.ts';
+import type { AlarmRequest, AlarmResult, StoredAlarm } from './alarms.ts';
 import type { Auth, AuthResult, KeySpan } from './auth.ts';
 import type { ByteMap, DefragmentControl, ScrubStep, StoreSize, TableSize } from './byte-map.ts';
 import type { CopyResult, StoreCopy } from './copy.ts';
@@ -41,6 +41,7 @@ import type { PassPosition, PassProgress } from './progress.ts';
 import type { Quotas } from './quotas.ts';
 import type { Configuration, LogIndex, Term } from './raft.ts';
 import type { TimesRequest, TimesResult } from './revision-times.ts';
+import type { HistoryStep } from './room.ts';
 import type {
   Session,
   SessionEndRequest,
@@ -376,7 +377,7 @@ export type Store = {
     hasQuotas?: boolean,
   ) => HashResult | ErrorCode | LongRead<HashResult>;
   /** Returns the active alarms, sorted by member and then by kind. */
-  readonly alarms: () => readonly Alarm[];
+  readonly alarms: () => readonly StoredAlarm[];
   /** Returns the lease with this id, or undefined if there is none. */
   readonly lease: (id: bigint) => Lease | undefined;
   /**
@@ -473,6 +474,18 @@ export type Store = {
    * compactRevision() when no compaction is in progress.
    */
   readonly compactedPhysically: () => number;
+  /** Returns what compactedPhysically was when the last completed flush began. */
+  readonly durableCompacted: () => number;
+  /**
+   * Takes one step of measuring the history, up to a revision.
+   * @param cursor the `next` of the previous step; empty for the first
+   * @param bytesMax the bytes of revisions after which the step ends
+   */
+  readonly scanHistory: (
+    cursor: Buffer,
+    revisionMax: number,
+    bytesMax: number,
+  ) => HistoryStep | ErrorCode;
   /** Returns true if the rest of the removal waits for a response that is read in pages. */
   readonly isSweepHeld: () => boolean;
   /** Ends the holds (RangeHold) that have delayed the removal too much. Call it regularly. */

@@ -75,6 +75,7 @@ import type {
 import type { MetricFamily } from './metrics.ts';
 import type { LogIndex, NodeId, NodeStatus } from './node.ts';
 import type { Observation } from './observation.ts';
+import type { RoomRequest } from './room.ts';
 import type { Ancestor, Conflict } from './standing.ts';
 
 /**
@@ -217,6 +218,8 @@ export const FrameType = {
   Activity: 0x73,
   /** Requests the server's settings and CPU profiles. */
   Debug: 0x74,
+  /** A member asks its leader to discard history, because its store is nearly full. */
+  Room: 0x75,
 } as const;
 /** One of the values of FrameType. */
 export type FrameType = (typeof FrameType)[keyof typeof FrameType];
@@ -378,6 +381,7 @@ export type MemberReport =
   | { readonly type: typeof FrameType.TokenUses; readonly body: TokenUses }
   | { readonly type: typeof FrameType.Fitness; readonly body: FitnessReport }
   | { readonly type: typeof FrameType.LeaderHold; readonly body: LeaderHold }
+  | { readonly type: typeof FrameType.Room; readonly body: RoomRequest }
   | { readonly type: typeof FrameType.Stopping; readonly body: object }
   | {
       readonly type: typeof FrameType.Locations;

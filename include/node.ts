@@ -7,6 +7,7 @@ import { type Alarm, QUOTA_BYTES } from './alarms.ts';
 import type { MemberState } from './member-state.ts';
 import type { Placement } from './placement.ts';
 import type { LogIndex, NodeId, Role, Term } from './raft.ts';
+import type { WhenFull } from './room.ts';
 
 export * from './audit.ts';
 export * from './member-state.ts';
@@ -30,6 +31,8 @@ export type NodeConfig = {
   readonly clientPath?: string;
   /** The peer URLs of an initial member that was given by URL. The first has its address. */
   readonly peerUrls?: readonly string[];
+  /** Replaces the default of `--when-full` for this node. */
+  readonly whenFull?: WhenFull;
   /** The 1-based line number in the file, for error messages. */
   readonly line: number;
 } & Placement;
@@ -116,6 +119,7 @@ export type AutoCompaction =
 export type MaintenanceSettings = {
   /** Store bytes in use above which the member raises a NOSPACE alarm. */
   readonly quotaBytes: number;
+  readonly whenFull: WhenFull;
   /** If undefined, revisions are compacted only on a client's request. */
   readonly autoCompaction: AutoCompaction | undefined;
   /** Milliseconds between corruption checks, which compare the members' stores; 0 disables them. */
@@ -167,6 +171,7 @@ export const REPAIR_RETRY_MS = 10_000;
 /** The default maintenance settings. */
 export const MAINTENANCE_DEFAULTS: MaintenanceSettings = {
   quotaBytes: QUOTA_BYTES,
+  whenFull: 'reject',
   autoCompaction: undefined,
   corruptCheckMs: CORRUPT_CHECK_MS,
   scrubMs: SCRUB_MS,

@@ -7,6 +7,10 @@ name: kvorum
 x-member: &member
   image: ${KVORUM_IMAGE:-kvorum:0.12.0}
   restart: unless-stopped
+  # The cluster's KVORUM_ variables. An upgrade replaces this file, and leaves those as they are.
+  env_file:
+    - path: settings.env
+      required: false
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]

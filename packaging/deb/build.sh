@@ -25,6 +25,9 @@ doc=$root/usr/share/doc/kvorum
 install -D -m 755 "$binary" "$root/usr/bin/kvorum"
 "$here/../install.sh" "$host_binary" "$root" /usr
 
+# dpkg would replace an unedited nodes.conf at an upgrade, so postinst writes it.
+mv "$root/etc/kvorum/nodes.conf" "$root/usr/share/kvorum/"
+
 # Debian packages install zsh completions in vendor-completions.
 mv "$root/usr/share/zsh/site-functions" "$root/usr/share/zsh/vendor-completions"
 gzip -9n "$root/usr/share/man/man1/kvorum.1"

@@ -116,16 +116,25 @@ groups:
           summary: >-
             Member {{ $labels.server_id }} of {{ $labels.job }} has reached its quota or filled its
             disk. Puts may be rejected.
-          remedy: Free disk space, or delete keys and compact. Then check `kvorum alarm list`.
+          remedy: Run `kvorum status`, which says what helps. The alarm ends once there is room.
       - alert: KvorumQuotaNearlyFull
+        # A member reports its history only while its store is nearly full.
         expr: |
-          etcd_mvcc_db_total_size_in_use_in_bytes{job=~".*kvorum.*"}
-          / etcd_server_quota_backend_bytes{job=~".*kvorum.*"} > 0.9
-        for: 10m
+          kvorum_store_history_bytes{job=~".*kvorum.*"}
+          / etcd_mvcc_db_total_size_in_use_in_bytes{job=~".*kvorum.*"}
+        for: 2m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its quota."
-          remedy: Delete keys and compact, or raise --quota-bytes on all members.
+          summary: >-
+            {{ $member := printf "{job=%q, instance=%q}" $labels.job $labels.instance -}}
+            The store of {{ $labels.instance }} is near the
+            {{ range query (print "kvorum_store_limit_bytes" $member) }}{{ .Value | humanize }}B{{ end }}
+            that its quota and disk allow, and {{ $value | humanizePercentage }} of it is history.
+            {{- range query (print "kvorum_store_room_seconds" $member) }}
+            At this rate it is full in {{ .Value | humanizeDuration }}.{{ end }}
+          remedy: >-
+            Against history, run `kvorum compaction --older-than 10m` or set --when-full=compact.
+            Otherwise delete keys, or enlarge the quota or the disk.
       - alert: KvorumPrefixQuotaWarning
         expr: |
           max by (namespace, job, prefix, resource) (

@@ -20,6 +20,7 @@ const HOST = '127.0.0.1';
 /** The labels of families that have no samples until something happens, by name. */
 const RARE_LABELS: readonly (readonly [RegExp, readonly string[]])[] = [
   [/^kvorum_task_/, ['task']],
+  [/^kvorum_store_(history_bytes|room_seconds)$/, []],
   [/^kvorum_rate_limit_(exceeded_total|watches)$/, ['mode', 'scope', 'target']],
   [/^etcd_network_snapshot_send_/, ['To']],
   [/^etcd_network_snapshot_receive_/, ['From']],

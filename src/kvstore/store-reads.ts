@@ -10,6 +10,7 @@ import type {
 } from '../../include/kvstore.ts';
 import type { ErrorCode } from '../../include/rpc.ts';
 import { beginLongRead, guardRead } from './halt-on-corruption.ts';
+import { scanHistory } from './reads/history-size.ts';
 import { isSingleKey } from './reads/key-range.ts';
 import { readLeaseKeys, readLeaseList } from './reads/lease-reads.ts';
 import { range, readRange } from './reads/range.ts';
@@ -50,6 +51,7 @@ export function createReads(state: () => StoreState) {
       ),
     beginLeaseList: (isReadable) =>
       beginLongRead(() => beginSteps(state, (pace) => readLeaseList(pace, isReadable))),
+    scanHistory: (...step) => guardRead(() => scanHistory(state(), ...step)),
     times: (request) => guardRead(() => readTimes(state(), request)),
     alarms: () => state().alarms,
   } satisfies Partial<Store>;

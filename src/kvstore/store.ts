@@ -131,6 +131,7 @@ export async function openStore(location: StoreLocation, limits = STORE_LIMITS):
     compactedCount: () => store.compactedCount,
     sweptBytes: () => store.state.sweptBytes,
     compactedPhysically: () => sweptRevision(store.state),
+    durableCompacted: () => store.durableCompacted,
     isSweepHeld: () => isSweepHeld(store.state),
     expireHolds: (nowMs, quotaBytes) => expireHolds(store.state, nowMs, quotaBytes),
     isCompactionAwaited: () => isSweepAwaited(store.state),
@@ -209,6 +210,7 @@ function fileOperations(store: OpenStore) {
 class OpenStore {
   state: StoreState;
   durableIndex: LogIndex;
+  durableCompacted: number;
   readonly watches: StoreWatches;
   readonly halt = new Halt();
   readonly planner = new TxnPlanner();
@@ -241,6 +243,7 @@ class OpenStore {
     this.#location = location;
     this.state = state;
     this.durableIndex = state.applied.index;
+    this.durableCompacted = sweptRevision(state);
     this.halt.isHalted = state.map.corruption() !== undefined;
     this.watches = createWatchHub(() => this.state);
     this.v2 = createV2(this.access);
@@ -388,6 +391,7 @@ class OpenStore {
     this.state = loadState(await this.#location.open(), this.#location.path, replaced.limits);
     inferDowngrade(this.state, replaced);
     this.durableIndex = this.state.applied.index;
+    this.durableCompacted = sweptRevision(this.state);
     this.#dirtySinceMs = undefined;
     this.#hasStepped = false;
     this.halt.isHalted = false;
@@ -422,12 +426,13 @@ class OpenStore {
   /** Saves the state record and starts the flush, within one event-loop iteration. */
   #beginFlush(run: () => Promise<void>): Promise<void> {
     const { index } = this.state.applied;
+    const compacted = sweptRevision(this.state);
     this.halt.change(() => saveState(this.state));
     this.#dirtySinceMs = undefined;
     this.#hasStepped = false;
     this.state.removalsLeft = FLUSH_REMOVALS_MAX;
     this.#flushing = this.halt.flush(run).then((isDurable) => {
-      if (isDurable) this.durableIndex = index;
+      if (isDurable) [this.durableIndex, this.durableCompacted] = [index, compacted];
       this.#flushing = undefined;
     });
     return this.#flushing;

@@ -60,9 +60,8 @@ export async function refuseUnwritable(task: Task, client: Client): Promise<void
   // A member counts only what it has flushed, so the largest size holds for all.
   const usedBytes = Math.max(...statuses.map(({ dbSizeInUseBytes }) => dbSizeInUseBytes));
   const quotaBytes = Math.min(...statuses.map((status) => status.quotaBytes));
-  const disarm = 'run `kvorum alarm disarm`';
   const fullQuota = describeFullQuota(usedBytes, quotaBytes);
-  if (fullQuota !== undefined) throw new MigrationError(`${fullQuota}, and ${disarm}`);
+  if (fullQuota !== undefined) throw new MigrationError(fullQuota);
   const running = (await atClientUrls(client, nodes)).filter(({ status }) => status !== undefined);
   const limits = await Promise.all(
     running.map(({ endpoint }) => leaseLimitAt(task, client, endpoint)),
@@ -73,7 +72,7 @@ export async function refuseUnwritable(task: Task, client: Client): Promise<void
   const [alarm] = alarms;
   if (alarm === undefined) return;
   const what = `kvorum has a ${ALARM_KIND_NAMES[alarm.kind]} alarm of node ${alarm.nodeId}`;
-  throw new MigrationError(`${what}: resolve that, and ${disarm}`);
+  throw new MigrationError(`${what}: resolve that, and run \`kvorum alarm disarm\``);
 }
 
 async function leaseLimitAt(task: Task, client: Client, endpoint: string): Promise<number> {

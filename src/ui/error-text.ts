@@ -31,7 +31,7 @@ const TEXTS: readonly (readonly [reason: RegExp, text: string])[] = [
   [/^required revision has been compacted/, 'This revision has already been compacted.'],
   [
     /^database space exceeded/,
-    'The store is full. Delete keys or compact it, and then disarm the NOSPACE alarm.',
+    'The store is full. The overview shows whether to compact it or to delete keys.',
   ],
   [/^no leader/, 'The cluster has no leader. Try again once a majority of its members is up.'],
   [/^request timed out/, 'The cluster did not respond in time.'],

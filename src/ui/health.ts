@@ -14,9 +14,6 @@ export type Health = {
 /** Lag in entries above which a member counts as behind and cannot yet stand in for another. */
 const LAG_MAX = 1_000;
 
-/** Fraction of the quota above which a store counts as nearly full. */
-const NEARLY_FULL = 0.9;
-
 const DAY_SECONDS = 86_400;
 
 /** The health of a cluster whose node does not respond. */
@@ -40,6 +37,7 @@ export function assessHealth({ members, atSeconds, backup }: ClusterView): Healt
   const readOnly = members.find(({ role }) => role === 'leader')?.readOnly;
   const warnings = readOnly === undefined ? [] : [READ_ONLY[readOnly]];
   if (unreachable.length > 0) warnings.push(describeUnreachable(unreachable));
+  warnings.push(...describeFullStore(members));
   for (const [alarm, what] of ALARMS) {
     const raised = members.filter(({ alarms = [] }) => alarms.includes(alarm)).map(memberName);
     if (raised.length > 0)
@@ -49,8 +47,6 @@ export function assessHealth({ members, atSeconds, backup }: ClusterView): Healt
   const warn = (text: string): Health => ({ level: 'warning', text: `${text} ${spare}` });
   if (backup !== undefined && backup.error !== '') warnings.push('Backups are failing.');
   if (warnings.length > 0) return warn(warnings.join(' '));
-  const full = members.filter(isNearlyFull).map(memberName);
-  if (full.length > 0) return warn(`${list(full)}: close to the space quota.`);
   const behind = members.filter(isBehind).map(memberName);
   if (behind.length > 0) return warn(`${list(behind)}: lagging behind the leader.`);
   const limited = members.find(({ state }) => state !== undefined);
@@ -73,7 +69,7 @@ const ALARMS: readonly (readonly [string, string])[] = [
   ['STALLED', 'raised STALLED: disk writes are not completing. Check the disk.'],
   [
     'NOSPACE',
-    'raised NOSPACE: puts may be rejected. Free up space, then disarm the alarm if it persists.',
+    'raised NOSPACE: puts may be rejected until there is room. Disarm it if it then stays.',
   ],
 ];
 
@@ -95,8 +91,12 @@ function isBehind({ lag = 0 }: MemberView): boolean {
   return lag > LAG_MAX;
 }
 
-function isNearlyFull({ inUseBytes = 0, quotaBytes = 0 }: MemberView): boolean {
-  return quotaBytes > 0 && inUseBytes > NEARLY_FULL * quotaBytes;
+/** Describes the first store that is nearly full. The members' stores are much alike. */
+function describeFullStore(members: readonly MemberView[]): string[] {
+  const member = members.find(({ nearlyFull }) => nearlyFull !== undefined);
+  if (member?.nearlyFull === undefined) return [];
+  const { reason, remedy } = member.nearlyFull;
+  return [`${memberName(member)}: ${reason}: ${remedy.replaceAll(/`(.*?)`/g, '“$1”')}.`];
 }
 
 /** Returns a warning about the first certificate to expire, if it expires soon. */

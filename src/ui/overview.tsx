@@ -150,9 +150,9 @@ function showLag({ lag }: MemberView, _: MemberActivity, applyRate: number): str
     : showNumber(lag);
 }
 
-function showUse({ inUseBytes, quotaBytes = 0 }: MemberView): string {
+function showUse({ inUseBytes, limitBytes }: MemberView): string {
   if (inUseBytes === undefined) return '–';
-  const share = quotaBytes === 0 ? '' : ` of ${showBytes(quotaBytes)}`;
+  const share = limitBytes === undefined ? '' : ` of ${showBytes(limitBytes)}`;
   return `${showBytes(inUseBytes)}${share}`;
 }
 

@@ -348,7 +348,7 @@ t.test('the hashes of the offline method agree, also after a compaction and a wr
 });
 
 t.test('a cutover to a copy that is nearly full is refused, with the quota to set', async (t) => {
-  const { cluster, client, endpoint, etcd, start, run, migrate } = await startPair(t);
+  const { cluster, client, endpoint, etcd, start, migrate } = await startPair(t);
   await putKeys(etcd, [0, 10_000]);
   await migrate('--until-equal');
   await cluster.kill(0);
@@ -363,8 +363,7 @@ t.test('a cutover to a copy that is nearly full is refused, with the quota to se
   await until(async () => (await client.status()).alarms.length > 0, { pause: nextPoll });
   await cluster.kill(0);
   await cluster.start(0, [`--quota-bytes=${/--quota-backend-bytes (\d+)/.exec(errorOutput)![1]}`]);
-  t.match(await migrate('--cutover'), { code: 1, errorOutput: 'kvorum has a NOSPACE alarm' });
-  await run('alarm disarm');
+  await until(async () => (await client.status()).alarms.length === 0, { pause: nextPoll });
   t.match(await migrate('--cutover'), { code: 0 });
   await t.resolves(client.put('a', '3'));
 });

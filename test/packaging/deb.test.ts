@@ -74,7 +74,6 @@ t.test('the Debian package', needs('dpkg-deb'), async (t) => {
       });
     t.strictSame(files, [
       '-rw-r--r-- ./etc/kvorum/kvorum.env',
-      '-rw-r--r-- ./etc/kvorum/nodes.conf',
       '-rw-r--r-- ./etc/logrotate.d/kvorum',
       '-rwxr-xr-x ./usr/bin/kvorum',
       '-rw-r--r-- ./usr/lib/systemd/system/kvorum@.service',
@@ -86,6 +85,7 @@ t.test('the Debian package', needs('dpkg-deb'), async (t) => {
       '-rw-r--r-- ./usr/share/fish/vendor_completions.d/kvorum.fish',
       '-rw-r--r-- ./usr/share/kvorum/alerts.yaml',
       '-rw-r--r-- ./usr/share/kvorum/dashboard.json',
+      '-rw-r--r-- ./usr/share/kvorum/nodes.conf',
       '-rw-r--r-- ./usr/share/man/man1/kvorum.1.gz',
       '-rw-r--r-- ./usr/share/zsh/vendor-completions/_kvorum',
     ]);
@@ -104,7 +104,7 @@ t.test('the Debian package', needs('dpkg-deb'), async (t) => {
       for (const text of [control, unit]) t.notMatch(text, /@[A-Z_]+@/);
       t.equal(
         readFileSync(join(extracted, 'DEBIAN/conffiles'), 'utf8'),
-        '/etc/kvorum/kvorum.env\n/etc/kvorum/nodes.conf\n/etc/logrotate.d/kvorum\n',
+        '/etc/kvorum/kvorum.env\n/etc/logrotate.d/kvorum\n',
       );
       for (const script of ['postinst', 'prerm', 'postrm']) {
         t.equal(spawnSync('sh', ['-n', join(extracted, 'DEBIAN', script)]).status, 0, script);
@@ -116,6 +116,20 @@ t.test('the Debian package', needs('dpkg-deb'), async (t) => {
     root: process.getuid?.() === 0,
     'systemd-sysusers': findProgram('systemd-sysusers') !== undefined,
   });
+  t.test('only a first installation lets a full store discard history', canInstall, async (t) => {
+    const system = await createSystem();
+    const conf = join(system, 'etc/kvorum/nodes.conf');
+    const compacts = () => /^0 .* when-full=compact$/m.test(readFileSync(conf, 'utf8'));
+    dpkg(system, '-i', deb);
+    t.ok(compacts());
+    await mkdir(join(system, 'var/lib/kvorum/0'), { recursive: true });
+    dpkg(system, '--purge', 'kvorum');
+    dpkg(system, '-i', deb);
+    t.notOk(compacts(), 'an installation beside old data');
+    dpkg(system, '-i', deb);
+    t.notOk(compacts(), 'an upgrade');
+  });
+
   t.test(
     'the package creates its user, runs, keeps its config on reinstall, and purges',
     canInstall,

@@ -80,7 +80,7 @@ async function scrapeCluster(t: Test): Promise<string[]> {
     '--force-new-cluster',
     ...flags.slice(0, -1),
   ]);
-  const nodes = [cluster.node(0), await cluster.start(1, flags)];
+  const nodes = [cluster.node(0), await cluster.start(1, [...flags, '--quota-bytes=1MB'])];
   for (const node of nodes) await node.logged('gateway started');
   const files = [tls.trustedCaFile, tls.certFile, tls.keyFile];
   const [ca, cert, key] = files.map((path) => fs.readFileSync(path!));
@@ -98,7 +98,8 @@ async function scrapeCluster(t: Test): Promise<string[]> {
     if (status !== 200) throw new Error(`${path}: ${text}`);
     return text;
   };
-  const { header } = JSON.parse(await request(ports[0], '/v3/kv/put', { key: 'YQ==' }));
+  const value = Buffer.alloc(700_000).toString('base64');
+  const { header } = JSON.parse(await request(ports[0], '/v3/kv/put', { key: 'YQ==', value }));
   for (const limit of ['kind=quota&softKeys=1&hardKeys=2', 'kind=prefix&requestsPerSecond=9']) {
     await request(ports[0], `/ui/limits?target=${btoa('app')}&${limit}`, {}, 'PUT');
   }
@@ -107,6 +108,7 @@ async function scrapeCluster(t: Test): Promise<string[]> {
   const late = [
     'kvorum_backup_age_seconds',
     'kvorum_disk_free_bytes',
+    'kvorum_store_history_bytes',
     'kvorum_learner_lag_seconds{learner="2"}',
   ];
   const findComplete = async () => {

@@ -7,6 +7,8 @@ import {
   type MetricLabel,
 } from '../../../include/metrics.ts';
 import type { Explanation } from '../../../include/node.ts';
+import { ROOM_METRICS } from '../../../include/room.ts';
+import { explainRoom } from '../../model/room-warning.ts';
 
 /** A node's metrics at one point in time. */
 export type NodeSample = {
@@ -46,6 +48,19 @@ export function labelsOf(sample: NodeSample, name: string, label: string): reado
 export function explanationOf(sample: NodeSample, name: string): Explanation | undefined {
   const [reason, remedy] = ['reason', 'remedy'].map((label) => labelsOf(sample, name, label)[0]);
   return reason === undefined || remedy === undefined ? undefined : { reason, remedy };
+}
+
+/** Returns the warning of a node whose store is nearly full. */
+export function roomWarningOf(sample: NodeSample): Explanation | undefined {
+  const historyBytes = numberOf(sample, ROOM_METRICS.historyBytes);
+  if (historyBytes === undefined) return undefined;
+  return explainRoom({
+    historyBytes,
+    usedBytes: numberOf(sample, ROOM_METRICS.usedBytes)!,
+    quotaBytes: numberOf(sample, ROOM_METRICS.quotaBytes)!,
+    limitBytes: numberOf(sample, ROOM_METRICS.limitBytes)!,
+    leftSeconds: numberOf(sample, ROOM_METRICS.leftSeconds),
+  });
 }
 
 /** Returns the number of observations that a histogram recorded between two samples. */

@@ -74,6 +74,7 @@ function flagGroup(
 export const SHARED_SETTINGS: readonly SettingName[] = [
   'auto-compaction-mode',
   'auto-compaction-retention',
+  'when-full',
   'scrub-time',
   'reads',
   'zone',

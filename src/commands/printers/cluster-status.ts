@@ -15,7 +15,12 @@ import { formatByteSize } from '../../base/byte-size.ts';
 import { printJson } from '../../base/go-json.ts';
 import { printable } from '../../base/printable.ts';
 import type { DiscoveredNode } from '../../client/operations/discovery.ts';
-import { explanationOf, labelsOf, type NodeSample } from '../../client/operations/node-rates.ts';
+import {
+  explanationOf,
+  labelsOf,
+  type NodeSample,
+  roomWarningOf,
+} from '../../client/operations/node-rates.ts';
 import { roundTripsOf, type StatusRow, statusRows } from '../../client/operations/status-rows.ts';
 import { type TaskProgress, tasksOf } from '../../client/operations/task-progress.ts';
 import { listAlarms } from '../../model/alarms.ts';
@@ -63,6 +68,7 @@ type Row = StatusRow &
     readonly foreignNodes: readonly ForeignNode[] | undefined;
     readonly wait: Explanation | undefined;
     readonly outdatedBootstrapList: Explanation | undefined;
+    readonly nearlyFull: Explanation | undefined;
     readonly tasks: readonly TaskProgress[] | undefined;
   };
 
@@ -110,6 +116,7 @@ export function printClusterStatus(
       foreignNodes: sample && foreignNodesOf(sample),
       wait: wait && { reason: wait.reason, remedy: wait.remedy },
       outdatedBootstrapList: sample && explanationOf(sample, OUTDATED_LIST_METRIC),
+      nearlyFull: sample && roomWarningOf(sample),
       tasks: tasks.length === 0 ? undefined : tasks,
       ...placement,
     };
@@ -141,13 +148,17 @@ export function printClusterStatus(
   if (hasConflict) output('Run `kvorum diagnose` for the next step.\n');
   output(describeReadOnly(rows));
   if (backup !== undefined) output(describeBackup(backup));
-  const advice = [
+  const advice = [...rowAdvice(rows), hasConflict ? undefined : nextStep(nodes)];
+  return advice.filter(Boolean).join('\n') || undefined;
+}
+
+function rowAdvice(rows: readonly Row[]): string[] {
+  return [
     ...rows.flatMap(progressLines),
     ...explainNodes(rows, 'Waiting', ({ wait }) => wait),
     ...explainNodes(rows, 'Warning', ({ outdatedBootstrapList }) => outdatedBootstrapList),
-    hasConflict ? undefined : nextStep(nodes),
+    ...explainNodes(rows, 'Warning', ({ nearlyFull }) => nearlyFull),
   ];
-  return advice.filter(Boolean).join('\n') || undefined;
 }
 
 /** Returns one line per distinct explanation, with the nodes that gave it. */
@@ -248,6 +259,7 @@ function fieldsOf(row: Row, backup: BackupView | undefined): string {
     ForeignNode: row.foreignNodes?.map(describeForeign),
     Wait: describeExplanation(row.wait),
     OutdatedBootstrapList: describeExplanation(row.outdatedBootstrapList),
+    NearlyFull: describeExplanation(row.nearlyFull),
     Task: row.tasks?.map(describeTask),
     Leader: row.leader,
     RaftTerm: row.term,

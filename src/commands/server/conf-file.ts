@@ -10,24 +10,8 @@ import type { ServerSettings } from '../../server/settings/settings.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 import { NODES_CONF_DEFAULT } from '../line/settings.ts';
 
-/** What `kvorum init` writes, and the cluster of `kvorum dev` when there is no nodes.conf. */
-export const DEV_NODES_CONF = `# The initial members of a kvorum cluster.
-#
-# These three nodes run on one machine: start them with "kvorum dev". For a real cluster, list each
-# server's address, copy this file to every server, and run "kvorum serve --id N" on each.
-#
-# One node per line: id, address, port, then optional key=value attributes.
-#
-#   id       a unique number; never reuse it for another node
-#   address  the host name or IP address where peers and clients reach the node
-#   port     the port for peers and native clients (kvorum put, kvorum get, ...)
-#   client   the port for etcd clients and the web UI; none if omitted
-#   role     voter (the default), or learner, which replicates the log but does not vote
-#
-# Do not change ids, addresses or ports after the first start: a node rejects a file that lists
-# other members than its data directory was created with. Use "kvorum member" for later changes.
-
-0 127.0.0.1 7001 client=2379
+/** The cluster of `kvorum dev` when there is no nodes.conf. */
+export const DEV_NODES_CONF = `0 127.0.0.1 7001 client=2379
 1 127.0.0.1 7002 client=2479
 2 127.0.0.1 7003 client=2579
 `;

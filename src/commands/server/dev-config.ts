@@ -9,7 +9,7 @@ import { readAddresses } from '../../server/settings/addresses.ts';
 import { DEFAULT_SETTINGS, type ServerSettings } from '../../server/settings/settings.ts';
 import { type SettingName, settingOf } from '../../server/settings/table.ts';
 import { readServerTls } from '../../server/settings/tls.ts';
-import { readDnsAt, readTuning } from '../../server/settings/tuning.ts';
+import { maintenanceOf, readDnsAt, readTuning } from '../../server/settings/tuning.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { readDevCluster } from './conf-file.ts';
 import { readStdoutLog } from './log-settings.ts';
@@ -27,6 +27,7 @@ export function readDevConfigs(given: ServerSettings, terminal: Terminal): DevCo
   const log = readStdoutLog(settings, terminal);
   return cluster.nodes.map((node, slot) => ({
     ...tuning,
+    maintenance: maintenanceOf(settings, tuning, node.whenFull),
     ...readAddresses(slot === 0 ? settings : without(settings, namesOnePort), node, tls),
     // The nodes share the cores and one DNS port.
     gateway: { ...tuning.gateway, threadCount: tuning.gateway.threadCount ?? 1 },

@@ -1,5 +1,6 @@
 /** Builds the configuration of `kvorum serve` from its settings. */
 
+import type { NodeConfig } from '../../../include/node.ts';
 import {
   type Bootstrap,
   type ServerAddresses,
@@ -13,7 +14,7 @@ import { type OwnAddress, readAddresses, readPlacement } from '../../server/sett
 import type { ServerSettings } from '../../server/settings/settings.ts';
 import type { SettingName } from '../../server/settings/table.ts';
 import { readSelfSigned, readServerTls } from '../../server/settings/tls.ts';
-import { readTuning } from '../../server/settings/tuning.ts';
+import { maintenanceOf, readTuning } from '../../server/settings/tuning.ts';
 import { formatUrl, memberAddress } from '../../server/urls.ts';
 import { rejectArguments } from '../line/errors.ts';
 import type { Terminal } from '../terminal/terminal.ts';
@@ -23,7 +24,10 @@ import { readLog } from './log-settings.ts';
 import { checkVariables } from './variables.ts';
 
 /** How a server finds its cluster, and its own address there. */
-type Membership = { readonly bootstrap: Bootstrap; readonly own: OwnAddress };
+type Membership = {
+  readonly bootstrap: Bootstrap;
+  readonly own: OwnAddress & Pick<NodeConfig, 'whenFull'>;
+};
 
 /** Builds and validates the configuration. @throws CommandError, ServerError, NodeFault */
 export function readServeConfig(settings: ServerSettings, terminal: Terminal): ServerConfig {
@@ -38,6 +42,7 @@ export function readServeConfig(settings: ServerSettings, terminal: Terminal): S
   const isReplica = bootstrap.kind === 'replica';
   return {
     ...tuning,
+    maintenance: maintenanceOf(settings, tuning, own.whenFull),
     ...(isReplica ? withPodListeners(addresses) : addresses),
     name: settings.get('name') ?? (isReplica ? own.address.split('.')[0] : undefined),
     dataDir,

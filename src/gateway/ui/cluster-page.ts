@@ -10,11 +10,12 @@ import { GrpcCode, LIVE_TIMEOUT_MS } from '../../../include/gateway.ts';
 import { ALARM_KIND_NAMES } from '../../../include/kvstore.ts';
 import { ACTIVITY_METRICS } from '../../../include/metrics.ts';
 import type { MemberRecord } from '../../../include/node.ts';
+import { ROOM_METRICS } from '../../../include/room.ts';
 import { ErrorCode, FrameType } from '../../../include/rpc.ts';
 import { ignoreCode } from '../../base/errors.ts';
 import { backupViewOf } from '../../client/operations/backup-view.ts';
 import { ClusterMonitor, type MonitoredNode } from '../../client/operations/cluster-monitor.ts';
-import { type NodeSample, numberOf } from '../../client/operations/node-rates.ts';
+import { type NodeSample, numberOf, roomWarningOf } from '../../client/operations/node-rates.ts';
 import { roundTripsOf, statusRows } from '../../client/operations/status-rows.ts';
 import { formatEndpoint, parseEndpoint } from '../../client/routing/endpoint.ts';
 import { listAlarms } from '../../model/alarms.ts';
@@ -234,12 +235,13 @@ export class ClusterPage {
 const REQUEST_TIMEOUT_MS = LIVE_TIMEOUT_MS;
 
 function memberView(
-  { status, work, requests }: MonitoredNode,
+  { status, sample, work, requests }: MonitoredNode,
   row: ReturnType<typeof statusRows>[number],
 ): MemberView {
   const { id, address, role, error } = row;
   const identity = { ...(id === undefined ? {} : { id }), address, role, error };
   if (status === undefined) return identity;
+  const nearlyFull = sample && roomWarningOf(sample);
   return {
     ...identity,
     term: status.term,
@@ -251,6 +253,8 @@ function memberView(
     fileBytes: status.dbSizeBytes,
     inUseBytes: status.dbSizeInUseBytes,
     quotaBytes: status.quotaBytes,
+    limitBytes: (sample && numberOf(sample, ROOM_METRICS.limitBytes)) ?? status.quotaBytes,
+    ...(nearlyFull && { nearlyFull }),
     ...(status.state && { state: status.state }),
     ...(status.isCopy && { readOnly: 'copy' }),
     ...(status.isFenced && { readOnly: 'fence' }),

@@ -46,6 +46,7 @@ export const DATA_VERSIONS = {
   quotas: 7,
   copy: 11,
   fence: 13,
+  automaticAlarms: 15,
 } as const;
 
 /** Returns whether a rule applies to the entries of a cluster version. */

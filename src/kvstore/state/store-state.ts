@@ -3,7 +3,6 @@
 import {
   ALL_RESPONSES_BYTES_MAX,
   ALL_RESPONSES_MAX,
-  type Alarm,
   type AppliedPosition,
   type ByteMap,
   type ByteMapSnapshot,
@@ -14,6 +13,7 @@ import {
   FLUSH_REMOVALS_MAX,
   NEVER_COMPACTED,
   QUOTA_STEP_BYTES_MAX,
+  type StoredAlarm,
   StoreError,
   Table,
   TXN_COPIED_BYTES_MAX,
@@ -84,7 +84,7 @@ export type StoreState = {
   /** Finished range deletions that the caller has not collected yet. Not persisted. */
   endedDeletions: FinishedDeletion[];
   /** The active alarms. The array is replaced, never mutated. */
-  alarms: readonly Alarm[];
+  alarms: readonly StoredAlarm[];
   /** The protocol version that all members of the cluster support. */
   clusterVersion: number;
   /** Whether the cluster is being downgraded (records/cluster-version.ts). */

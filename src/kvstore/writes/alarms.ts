@@ -12,21 +12,28 @@ import type { StoreState } from '../state/store-state.ts';
  * check (Proposer).
  */
 export function setAlarm(state: StoreState, request: AlarmRequest): AlarmResult | ErrorCode {
-  const { action, nodeId, kind } = request;
+  const { action, nodeId, kind, isAutomatic } = request;
   const { revision, applied } = state;
-  const others = state.alarms.filter((alarm) => alarm.nodeId !== nodeId || alarm.kind !== kind);
-  const isRaised = others.length < state.alarms.length;
+  const raised = state.alarms.find((alarm) => alarm.nodeId === nodeId && alarm.kind === kind);
+  if (isAutomatic && raised !== undefined && !raised.isAutomatic) return { revision, alarms: [] };
+  const others = state.alarms.filter((alarm) => alarm !== raised);
   if (action === AlarmAction.Disarm) {
-    if (!isRaised) return { revision, alarms: [] };
+    if (raised === undefined) return { revision, alarms: [] };
     state.alarms = others;
   } else {
     const { configuration } = applied;
     const isNonMember = configuration.voters.length > 0 && !isMember(configuration, nodeId);
     if (isNonMember) return ErrorCode.MemberNotFound;
-    state.alarms = [...others, { nodeId, kind }].sort(
+    state.alarms = [...others, { nodeId, kind, ...(isAutomatic && { isAutomatic }) }].sort(
       (a, b) => a.nodeId - b.nodeId || a.kind - b.kind,
     );
   }
   saveAlarms(state.map, state.alarms);
   return { revision, alarms: [{ nodeId, kind }] };
+}
+
+/** Turns automatic alarms into plain ones, for a release that does not know the difference. */
+export function dropAlarmOrigins(state: StoreState): void {
+  state.alarms = state.alarms.map(({ nodeId, kind }) => ({ nodeId, kind }));
+  saveAlarms(state.map, state.alarms);
 }

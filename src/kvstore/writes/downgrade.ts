@@ -2,7 +2,7 @@
  * Applies a downgrade (include/downgrade.ts). A leader proposes only the previous release as the
  * target, but an old entry may name any. The request is rejected if the store holds user data that
  * the target does not support. Other unsupported state is dropped: what remains of empty tables,
- * the times of revisions, and the newer fields of sessions.
+ * the times of revisions, the origins of alarms, and the newer fields of sessions.
  */
 
 import {
@@ -26,6 +26,7 @@ import { blockOf, markChanged } from '../state/session-table.ts';
 import type { StoreState } from '../state/store-state.ts';
 import { dropAllStamps } from '../state/time-index.ts';
 import { dropV2, hasNodes } from '../state/v2-table.ts';
+import { dropAlarmOrigins } from './alarms.ts';
 import { limitCountsMax } from './change-quotas.ts';
 import { hasOversized } from './oversized.ts';
 import { startLimitingResponses } from './sessions.ts';
@@ -50,6 +51,7 @@ export function downgrade(
     saveClusterVersion(state.map, version);
     markDowngrading(state, true);
     if (!hasRule(version, 'stamps')) dropAllStamps(state);
+    if (version < DATA_VERSIONS.automaticAlarms) dropAlarmOrigins(state);
     if (version < DATA_VERSIONS.users) dropAuth(state);
     if (version < DATA_VERSIONS.v2) dropV2(state);
     if (version < DATA_VERSIONS.oversized) {

@@ -38,7 +38,8 @@ export function serveClient(
   isAtPeerUrl = false,
 ): void {
   const { clients, readServer } = member;
-  const parts = { clients, readServer, standing: member.cluster.standing };
+  const { room } = member.background.maintenance;
+  const parts = { clients, readServer, standing: member.cluster.standing, room };
   const responder = new ClientResponder(member, parts, connection, authenticator.audit, forwarder);
   const streams = new ClientStreams(member, clients, member.applying.watchNotifier, responder);
   const gate = new ClientGate(member, clients, responder);

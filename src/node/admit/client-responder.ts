@@ -29,6 +29,7 @@ import { isLargeReply, LargeReply } from '../../rpc/connections/large-reply.ts';
 import type { FrameWriter } from '../../rpc/frames/writer.ts';
 import { type AuditTrail, ConnectionAudit } from '../audit/connection-audit.ts';
 import type { Clients } from '../clients/clients.ts';
+import type { StoreRoom } from '../maintenance/store-room.ts';
 import type { MemberLoop } from '../member/options.ts';
 import type { ReadServer } from '../read/read-server.ts';
 import { type Responder, withFixedPrincipal } from '../respond/responder.ts';
@@ -49,6 +50,7 @@ type Parts = {
   readonly clients: Clients;
   readonly readServer: ReadServer;
   readonly standing: Standing;
+  readonly room: Pick<StoreRoom, 'reject'>;
 };
 
 /** The responder and login state of one client connection. */
@@ -273,7 +275,9 @@ export class ClientResponder implements Responder {
     this.begin(id);
     this.accounting.chargeResponse(id, 0);
     if (code === ErrorCode.TooManyRequests) this.#member.metrics.rejectedRequests += 1;
-    const text = detail ?? describeRejection(code, this.#parts.standing.conflict);
+    const { room, standing } = this.#parts;
+    const own = code === ErrorCode.NoSpace ? room.reject() : undefined;
+    const text = detail ?? own ?? describeRejection(code, standing.conflict);
     writeError(this.connection.writer, id, code, text, limitId);
   }
 

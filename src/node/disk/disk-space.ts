@@ -47,6 +47,9 @@ const IDLE_POLL_MS = 5_000;
 /** A burst of writes makes a disk low only until its flush. A longer shortage is real. */
 export const LOW_SETTLED_MS = 2 * FLUSH_MS;
 
+/** Milliseconds for which a temporary copy may outlast its task, to be uploaded or freed. */
+const COPY_LINGER_MS = 300_000;
+
 /** What DiskSpace needs from its member. */
 export type DiskSpaceOptions = {
   readonly raft: Pick<Raft, 'log'>;
@@ -64,8 +67,10 @@ export type DiskSpaceOptions = {
 type Demand = {
   readonly sizeBytes: number;
   readonly inUseBytes: number;
-  /** How much the store may still grow, for unflushed entries and a complete cleanup. */
-  readonly growthBytes: number;
+  /** The records that a complete cleanup would remove. */
+  readonly recordCount: number;
+  /** The size of the log entries that are not yet in the store's file. */
+  readonly unflushedBytes: number;
 };
 
 /** The bytes available for a temporary file. Negative if the disk is already fuller than that. */
@@ -80,6 +85,8 @@ export type AvailableSpace = {
 export class DiskSpace {
   /** The last measurement; undefined if there is none or it failed. */
   sample: SpaceSample | undefined;
+  /** The bytes in use at which the disk would be low, as last measured. */
+  storeBytesMax: number = Number.POSITIVE_INFINITY;
   readonly #options: DiskSpaceOptions;
   #isLow = false;
   /** When a measurement first found the disk low; undefined while it is not. */
@@ -93,6 +100,8 @@ export class DiskSpace {
   #walHeadroomBytes = Number.POSITIVE_INFINITY;
   /** Bytes needed by writes that were accepted since that measurement began. */
   #reservedBytes = 0;
+  /** A temporary copy of the store, and the space that the store's file could take before it. */
+  #copy = { sizeBytes: 0, capacityBytes: 0, untilMs: Number.NEGATIVE_INFINITY };
   #isMeasuring = false;
   #measuredMs = Number.NEGATIVE_INFINITY;
   #measuredLastIndex: LogIndex = -1;
@@ -126,6 +135,18 @@ export class DiskSpace {
   reserve(sizeBytes: number): void {
     this.#reservedBytes += (1 + FLUSH_FACTOR) * sizeBytes;
     if (this.#reservedBytes > this.#headroomBytes || this.#walLeftBytes() < 0) this.#isLow = true;
+  }
+
+  /** Notes that a copy of the store is being written. It does not lower `storeBytesMax`. */
+  noteCopy(): void {
+    const { store, clock } = this.#options;
+    const nowMs = clock.nowMs();
+    if (nowMs > this.#copy.untilMs) {
+      const { freeBytes = 0, storeFileBytes = 0 } = this.sample ?? {};
+      this.#copy = { sizeBytes: 0, capacityBytes: freeBytes + storeFileBytes, untilMs: 0 };
+    }
+    this.#copy.sizeBytes = Math.max(this.#copy.sizeBytes, store.size().dbSizeBytes);
+    this.#copy.untilMs = nowMs + COPY_LINGER_MS;
   }
 
   /** Measures the disk now. The space of a disk that cannot be measured counts as unlimited. */
@@ -174,16 +195,8 @@ export class DiskSpace {
     // The revisions that a restore or a force has skipped have no records.
     const revisionCount = store.revision() - Math.max(0, store.compactRevision());
     const recordCount = store.keyCount() + Math.min(revisionCount, store.storedChangeCount());
-    // Deleting copies the pages in use, and compacting copies them again. Their flushes also need
-    // space in advance, for records that can be as large as those that they remove.
-    const advanceBytes = Math.min(3 * inUseBytes, FLUSH_FACTOR * UNFLUSHED_BYTES_MAX);
-    const cleanupBytes = Math.min(
-      2 * inUseBytes + advanceBytes,
-      CLEANUP_BYTES_PER_RECORD * recordCount,
-      CLEANUP_BYTES_MAX,
-    );
     const unflushedBytes = this.#isAmple ? 0 : this.#unflushedBytes();
-    return { sizeBytes, inUseBytes, growthBytes: cleanupBytes + FLUSH_FACTOR * unflushedBytes };
+    return { sizeBytes, inUseBytes, recordCount, unflushedBytes };
   }
 
   /** Returns the size of the log entries that are not yet in the store's file. */
@@ -198,23 +211,23 @@ export class DiskSpace {
     return sizeBytes;
   }
 
-  #evaluate(sample: SpaceSample | undefined, { sizeBytes, inUseBytes, growthBytes }: Demand): void {
+  #evaluate(sample: SpaceSample | undefined, demand: Demand): void {
     if (sample === undefined) {
       // Without a measurement, only a write that fails shows that the disk is full.
       this.#isLow = false;
+      this.storeBytesMax = Number.POSITIVE_INFINITY;
       this.#headroomBytes = Number.POSITIVE_INFINITY;
       this.#walHeadroomBytes = Number.POSITIVE_INFINITY;
       return;
     }
-    const { freeBytes, storeFileBytes, wal } = sample;
-    const marginBytes = marginOf(sample);
-    // The file is longer than the store by what earlier flushes allocated in advance.
-    const allocatedBytes = Math.max(0, storeFileBytes - sizeBytes);
-    const spareBytes = freeBytes - Math.max(0, growthBytes - allocatedBytes);
-    const inUseShare = Math.min(1, inUseBytes / Math.max(1, sizeBytes));
-    const thresholdBytes = (marginBytes * (1 + 3 * inUseShare)) / 4;
-    const hysteresisBytes = this.#isLow ? marginBytes / 16 : 0;
-    this.#headroomBytes = spareBytes - thresholdBytes;
+    const { freeBytes, wal } = sample;
+    const spareBytes = spareBytesOf(sample, demand);
+    const hysteresisBytes = this.#isLow ? marginOf(sample) / 16 : 0;
+    this.#headroomBytes = spareBytes - thresholdOf(sample, demand);
+    this.storeBytesMax = storeBytesMaxOf(this.#withoutCopy(sample), {
+      ...demand,
+      unflushedBytes: 0,
+    });
     this.#walHeadroomBytes = wal ? wal.freeBytes - marginOf(wal) : Number.POSITIVE_INFINITY;
     const isWalLow = wal && this.#walLeftBytes() < (this.#isLow ? marginOf(wal) / 16 : 0);
     this.#isLow = isWalLow || this.#headroomBytes - this.#reservedBytes < hysteresisBytes;
@@ -229,6 +242,13 @@ export class DiskSpace {
     else this.#logChange(freeBytes, reserveBytes, 'free disk space, or delete keys and compact');
   }
 
+  #withoutCopy(sample: SpaceSample): SpaceSample {
+    const { sizeBytes, capacityBytes, untilMs } = this.#copy;
+    if (this.#options.clock.nowMs() > untilMs) return sample;
+    const takenBytes = Math.max(0, capacityBytes - sample.freeBytes - sample.storeFileBytes);
+    return { ...sample, freeBytes: sample.freeBytes + Math.min(sizeBytes, takenBytes) };
+  }
+
   #logChange(freeBytes: number, reserveBytes: number, remedy: string): void {
     const { log, clock } = this.#options;
     const nowMs = clock.nowMs();
@@ -239,6 +259,42 @@ export class DiskSpace {
     if (isSettled) log.warn('disk space low', { freeBytes, reserveBytes, remedy });
     else log.info('disk space sufficient', { freeBytes });
   }
+}
+
+/** Returns the free space minus what the store needs for its next flush and a complete cleanup. */
+function spareBytesOf({ freeBytes, storeFileBytes }: SpaceSample, demand: Demand): number {
+  const { sizeBytes, inUseBytes, recordCount, unflushedBytes } = demand;
+  // Deleting copies the pages in use, and compacting copies them again. Their flushes also need
+  // space in advance, for records that can be as large as those that they remove.
+  const advanceBytes = Math.min(3 * inUseBytes, FLUSH_FACTOR * UNFLUSHED_BYTES_MAX);
+  const cleanupBytes = Math.min(
+    2 * inUseBytes + advanceBytes,
+    CLEANUP_BYTES_PER_RECORD * recordCount,
+    CLEANUP_BYTES_MAX,
+  );
+  const growthBytes =
+    Math.max(0, inUseBytes - sizeBytes) + cleanupBytes + FLUSH_FACTOR * unflushedBytes;
+  // The file is longer than the store by what earlier flushes allocated in advance.
+  const allocatedBytes = Math.max(0, storeFileBytes - sizeBytes);
+  return freeBytes - Math.max(0, growthBytes - allocatedBytes);
+}
+
+function thresholdOf(disk: FreeSpace, { sizeBytes, inUseBytes }: Demand): number {
+  const inUseShare = Math.min(1, inUseBytes / Math.max(1, sizeBytes));
+  return (marginOf(disk) * (1 + 3 * inUseShare)) / 4;
+}
+
+/** Bisects for the largest store, with records like today's, that leaves the reserve free. */
+function storeBytesMaxOf(disk: SpaceSample, now: Demand): number {
+  const recordsPerByte = now.recordCount / Math.max(1, now.inUseBytes);
+  let [low, high] = [0, disk.totalBytes];
+  while (high - low > 1) {
+    const inUseBytes = Math.floor((low + high) / 2);
+    const demand = { ...now, inUseBytes, recordCount: recordsPerByte * inUseBytes };
+    if (spareBytesOf(disk, demand) >= thresholdOf(disk, demand)) low = inUseBytes;
+    else high = inUseBytes;
+  }
+  return low;
 }
 
 function logBytesMaxOf(disk: FreeSpace, spareBytes: number): number {

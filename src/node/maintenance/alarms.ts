@@ -1,8 +1,9 @@
 /**
  * Raises a member's alarms: NOSPACE if its store exceeds the quota, and CORRUPT if it finds
  * corruption, above all in its file. The leader proposes an alarm itself. Any other member reports
- * it to the leader repeatedly until it is applied. A removed member's alarms are disarmed. Disk
- * alarms, and how corruption affects leadership, are in fitness.ts.
+ * it to the leader repeatedly until it is applied. The NOSPACE of a store that has room again is
+ * disarmed in the same way, and so are a removed member's alarms. Disk alarms, and how corruption
+ * affects leadership, are in fitness.ts.
  */
 
 import {
@@ -10,6 +11,7 @@ import {
   type Alarm,
   AlarmAction,
   AlarmKind,
+  type AlarmRequest,
   type StoreCorruption,
 } from '../../../include/kvstore.ts';
 import type { Log, LogFields } from '../../../include/log.ts';
@@ -26,26 +28,24 @@ import type * as core from '../raft/raft.ts';
 /** Milliseconds before retrying an alarm that has not been applied yet. */
 const RAISE_RETRY_MS = 1_000;
 
+/** Milliseconds for which a store may exceed its quota while `--when-full=compact` makes room. */
+export const OVER_QUOTA_MS_MAX = 30_000;
+
 /** What Alarms needs from its member. */
 export type AlarmsOptions = {
   readonly raft: core.Raft;
   readonly store: Pick<
     Store,
-    | 'alarms'
-    | 'size'
-    | 'corruption'
-    | 'isHalted'
-    | 'applied'
-    | 'durableApplied'
-    | 'expireHolds'
-    | 'unflushedBytes'
+    'alarms' | 'size' | 'corruption' | 'isHalted' | 'applied' | 'durableApplied' | 'unflushedBytes'
   >;
   readonly clock: Pick<Clock, 'nowMs'>;
   readonly log: Log;
   readonly proposer: Pick<Proposer, 'propose'>;
-  readonly transport: Pick<Transport, 'report'>;
+  readonly transport: Pick<Transport, 'report' | 'peers'>;
   /** Bytes in use above which the store is full. */
   readonly quotaBytes: number;
+  /** Returns whether history is being discarded that may bring the store within its quota. */
+  readonly isMakingRoom: () => boolean;
 };
 
 /** Raises, logs and disarms alarms on one member. */
@@ -56,6 +56,7 @@ export class Alarms {
   #withinIndex: LogIndex = -1;
   /** The applied index at which the store was first found over its quota, or -1. */
   #overIndex: LogIndex = -1;
+  #overSinceMs = 0;
   #raisedMs = Number.NEGATIVE_INFINITY;
   #corruptionRaisedMs = Number.NEGATIVE_INFINITY;
   /** The corruption that was last logged. */
@@ -95,16 +96,17 @@ export class Alarms {
   }
 
   #measure(nowMs: number): void {
-    const { store, raft, quotaBytes } = this.#options;
-    store.expireHolds(nowMs, quotaBytes);
+    const { store, raft, quotaBytes, isMakingRoom } = this.#options;
     const { index } = store.applied();
     const isSettled = store.durableApplied() === index && store.unflushedBytes() === 0;
     // An idle store does not grow, and LMDB's statistics cost more than all the other checks that
     // run this often.
     if (isSettled && index === this.#withinIndex) return;
     if (store.size().dbSizeInUseBytes <= quotaBytes) {
-      this.#withinIndex = isSettled ? index : -1;
+      const automatic = store.alarms().filter(({ isAutomatic }) => isAutomatic);
+      this.#withinIndex = isSettled && automatic.length === 0 ? index : -1;
       this.#overIndex = -1;
+      if (automatic.length > 0) this.#disarmWithRoom(automatic, nowMs);
       return;
     }
     const alarm = { nodeId: raft.id, kind: AlarmKind.NoSpace };
@@ -113,11 +115,25 @@ export class Alarms {
       return;
     }
     // Removed data counts until it is flushed, so wait for that before raising the alarm again.
-    if (this.#overIndex < 0) this.#overIndex = index;
+    if (this.#overIndex < 0) [this.#overIndex, this.#overSinceMs] = [index, nowMs];
     if (store.durableApplied() < this.#overIndex) return;
+    if (nowMs - this.#overSinceMs < OVER_QUOTA_MS_MAX && isMakingRoom()) return;
     if (nowMs - this.#raisedMs < RAISE_RETRY_MS) return;
     this.#raisedMs = nowMs;
     this.raise(alarm);
+  }
+
+  /** A member that is down cannot see that there is room, so the leader's store decides. */
+  #disarmWithRoom(automatic: readonly Alarm[], nowMs: number): void {
+    const { raft, store, transport } = this.#options;
+    // The size of a corrupt store is unknown.
+    if (nowMs - this.#raisedMs < RAISE_RETRY_MS || store.corruption() !== undefined) return;
+    this.#raisedMs = nowMs;
+    const peers = raft.role === Role.Leader ? transport.peers() : [];
+    const ids = [raft.id, ...peers.filter(({ isOnline }) => !isOnline).map(({ id }) => id)];
+    for (const { nodeId, kind } of automatic) {
+      if (ids.includes(nodeId)) this.request({ nodeId, kind, action: AlarmAction.Disarm });
+    }
   }
 
   /** Logs the alarms that applied entries have raised or disarmed. */
@@ -144,8 +160,8 @@ export class Alarms {
   disarmWhere(isChosen: (alarm: Alarm) => boolean): void {
     const { store, raft, proposer } = this.#options;
     assert(raft.role === Role.Leader, 'only a leader disarms alarms by itself', raft.role);
-    for (const alarm of store.alarms().filter(isChosen)) {
-      const body = { ...alarm, action: AlarmAction.Disarm };
+    for (const { nodeId, kind } of store.alarms().filter(isChosen)) {
+      const body = { nodeId, kind, action: AlarmAction.Disarm };
       proposer.propose({ type: FrameType.AlarmSet, body });
     }
   }
@@ -167,11 +183,23 @@ export class Alarms {
 
   /** Raises an alarm, unless it is already raised. */
   raise(alarm: Alarm): void {
+    this.request({ ...alarm, action: AlarmAction.Raise });
+  }
+
+  /** Proposes what a member has found, or passes it to the leader. An operator's alarm stays. */
+  request({ nodeId, kind, action }: AlarmRequest): void {
     const { raft, proposer, transport } = this.#options;
-    if (this.#isRaised(alarm)) return;
-    const command = { type: FrameType.AlarmSet, body: { ...alarm, action: AlarmAction.Raise } };
-    if (raft.role === Role.Leader) proposer.propose(command);
-    else if (raft.leader !== NO_NODE) transport.report(raft.leader, command);
+    const [type, body] = [FrameType.AlarmSet, { nodeId, kind, action }] as const;
+    const isRaise = action === AlarmAction.Raise;
+    if (this.#isRaised(body) === isRaise) return;
+    if (raft.role !== Role.Leader) {
+      if (raft.leader !== NO_NODE) transport.report(raft.leader, { type, body });
+      return;
+    }
+    const isQuota = kind === AlarmKind.NoSpace;
+    if (isQuota && proposer.propose({ type, body: { ...body, isAutomatic: true } })) return;
+    // Beside members of the previous release, NOSPACE is a plain alarm too.
+    if (isRaise) proposer.propose({ type, body });
   }
 
   /** Returns whether this member has itself detected store corruption or a diverged log. */

@@ -6,7 +6,9 @@
 
 import { AlarmAction, AlarmKind, type ReportedAlarm } from '../../../include/kvstore.ts';
 import type { Log } from '../../../include/log.ts';
+import type { TaskKind } from '../../../include/metrics.ts';
 import {
+  DEADLINE_CHECK_MS,
   type LogIndex,
   type MaintenanceSettings,
   type NodeId,
@@ -26,14 +28,20 @@ import { BackgroundHash } from './background-hash.ts';
 import { ensureClusterSecret } from './cluster-secret.ts';
 import { Fitness } from './fitness.ts';
 import { HashCheck } from './hash-check.ts';
+import { HistoryMeter } from './history-meter.ts';
 import { QuotaCounter } from './quota-counter.ts';
 import { QuotaLog } from './quota-log.ts';
 import { Repair } from './repair.ts';
 import { Scrub, type ScrubState } from './scrub.ts';
+import { StoreRoom } from './store-room.ts';
 import type { Throttle } from './throttle.ts';
+import { RoomCompactor } from './when-full.ts';
 
 /** Milliseconds after a mismatch of results in which further ones start no checks. */
 const MISMATCH_GAP_MS = 10_000;
+
+/** The tasks that keep a temporary copy of the store on its disk. */
+const COPYING_TASKS: readonly TaskKind[] = ['backup', 'defragmentation', 'snapshot-receive'];
 
 /** What maintenance needs from its member. */
 export type MemberMaintenanceOptions = {
@@ -55,11 +63,15 @@ export type MemberMaintenanceOptions = {
   readonly isDiskFull: () => boolean;
   /** Schedules a pass of the member loop. */
   readonly schedulePump: () => void;
+  readonly onFatal: (cause: unknown) => void;
 };
 
 /** The maintenance tasks of one member. */
 export class MemberMaintenance {
   readonly fitness: Fitness;
+  readonly room: StoreRoom;
+  /** Undefined unless the member has `--when-full=compact`. */
+  readonly roomCompactor: RoomCompactor | undefined;
   readonly #alarms: Alarms;
   readonly #hash: BackgroundHash;
   readonly #check: HashCheck;
@@ -69,13 +81,31 @@ export class MemberMaintenance {
   readonly #quotaCounter: QuotaCounter;
   readonly #quotaLog: QuotaLog;
   readonly #options: MemberMaintenanceOptions;
+  #roomCheckedMs = Number.NEGATIVE_INFINITY;
   #mismatchMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: MemberMaintenanceOptions) {
     const { quotaBytes, corruptCheckMs, autoCompaction: policy, scrubMs } = options.maintenance;
     const { raft, store, clock, proposer } = options;
     this.#options = options;
-    this.#alarms = new Alarms({ ...options, quotaBytes });
+    const compact = (revision: number): boolean =>
+      !store.copy.isReadOnly() &&
+      !store.copy.isDemotable() &&
+      proposer.propose({ type: FrameType.Compact, body: { revision, physical: false } });
+    const history = new HistoryMeter(options);
+    this.room = new StoreRoom({ ...options, history });
+    if (options.maintenance.whenFull === 'compact') {
+      this.roomCompactor = new RoomCompactor({
+        ...options,
+        room: this.room,
+        history,
+        quotaBytes,
+        lacksDiskSpace: () => this.fitness.alarms.some(({ kind }) => kind === AlarmKind.NoSpace),
+        compact,
+      });
+    }
+    const isMakingRoom = (): boolean => this.roomCompactor?.mayFitInto(quotaBytes) ?? false;
+    this.#alarms = new Alarms({ ...options, quotaBytes, isMakingRoom });
     this.fitness = new Fitness({ ...options, isCorrupt: () => this.#alarms.isCorrupt });
     this.#scrub = new Scrub({ ...options, scrubMs });
     this.#quotaCounter = new QuotaCounter(options);
@@ -102,10 +132,7 @@ export class MemberMaintenance {
       revision: () => store.revision(),
       compactRevision: () => store.compactRevision(),
       isLeader: () => raft.role === Role.Leader,
-      compact: (revision) =>
-        !store.copy.isReadOnly() &&
-        !store.copy.isDemotable() &&
-        proposer.propose({ type: FrameType.Compact, body: { revision, physical: false } }),
+      compact,
     });
   }
 
@@ -136,6 +163,7 @@ export class MemberMaintenance {
 
   /** Runs the maintenance tasks that are due. */
   tick(): void {
+    this.#checkRoom();
     this.#alarms.tick();
     this.fitness.tick();
     this.#check.tick();
@@ -145,6 +173,17 @@ export class MemberMaintenance {
     this.#quotaCounter.tick();
     this.#quotaLog.tick();
     ensureClusterSecret(this.#options);
+  }
+
+  #checkRoom(): void {
+    const { store, clock, metrics, space } = this.#options;
+    const nowMs = clock.nowMs();
+    if (nowMs - this.#roomCheckedMs < DEADLINE_CHECK_MS) return;
+    this.#roomCheckedMs = nowMs;
+    if (metrics.tasks.has(COPYING_TASKS)) space.noteCopy();
+    this.room.tick();
+    this.roomCompactor?.tick();
+    store.expireHolds(nowMs, this.room.limitBytes);
   }
 
   /** Starts hashing the store when a HashCheck entry is applied. */
@@ -187,8 +226,9 @@ export class MemberMaintenance {
   handleReport(from: NodeId, { type, body }: MemberReport): void {
     if (type === FrameType.HashReport) this.#check.handleReport(from, body);
     if (type === FrameType.Fitness) this.fitness.handleReport(from, body);
-    if (type !== FrameType.AlarmSet || body.action !== AlarmAction.Raise) return;
-    if (body.nodeId === from) this.#alarms.raise(body);
+    if (type === FrameType.Room) this.roomCompactor?.handleRequest(from, body);
+    if (type !== FrameType.AlarmSet) return;
+    if (body.nodeId === from) this.#alarms.request(body);
     else if (body.nodeId === this.#options.raft.id && body.kind === AlarmKind.Corrupt) {
       // The peer has found a mismatch, which proves nothing against this member yet.
       this.#scrub.request();

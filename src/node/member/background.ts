@@ -35,7 +35,14 @@ export function createBackground(
   const throttle = new Throttle(clock, servedCount);
   const task = { store, clock, metrics, throttle, pressure, isOpen };
   const diskTask = { ...task, log, maintenance, space, isDiskFull, schedulePump };
-  const health = new MemberMaintenance({ ...diskTask, raft, transport, proposer, flushPacer });
+  const health = new MemberMaintenance({
+    ...diskTask,
+    raft,
+    transport,
+    proposer,
+    flushPacer,
+    onFatal,
+  });
   const origin = (): BackupOrigin => ({ ancestors: options.directory.ancestors() });
   const timed = { raft, store, clock, v2Clock, servedCount };
   return {

@@ -39,6 +39,11 @@ export class LongTasks {
     return () => void this.#tasks.delete(task);
   }
 
+  /** Returns whether a task of one of these kinds is in progress. */
+  has(kinds: readonly TaskKind[]): boolean {
+    return this.#tasks.values().some(({ kind }) => kinds.includes(kind));
+  }
+
   /** Measures and logs the tasks. Call it regularly, and only while the store may be used. */
   tick(nowMs: number, log: Log): void {
     for (const task of this.#tasks) {

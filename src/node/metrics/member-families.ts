@@ -15,6 +15,7 @@ import {
 } from '../../../include/metrics.ts';
 import type { MaintenanceSettings } from '../../../include/node.ts';
 import { NO_NODE, type NodeStatus, Role } from '../../../include/node.ts';
+import { ROOM_METRICS, type RoomWarning } from '../../../include/room.ts';
 import { ERRORS, FrameType } from '../../../include/rpc.ts';
 import { hardMemoryBudget } from '../../base/memory.ts';
 import { counter, gauge, histogram } from '../../base/metrics.ts';
@@ -50,6 +51,7 @@ export type MemberFigures = Sources & {
     readonly defragmenter: { readonly isRunning: boolean };
     readonly maintenance: {
       readonly scrub: Readonly<Record<'readBytes' | 'count' | 'ageSeconds', number>>;
+      readonly room: { readonly limitBytes: number; readonly warning: RoomWarning | undefined };
     };
   };
 };
@@ -241,7 +243,8 @@ function diskFamilies({ metrics, background, options: { wal } }: MemberFigures):
   ];
 }
 
-function spaceFamilies({ options: { space } }: MemberFigures): MetricFamily[] {
+function spaceFamilies({ options: { space }, background }: MemberFigures): MetricFamily[] {
+  const { limitBytes, warning } = background.maintenance.room;
   const { freeBytes = [], totalBytes = [] } = space.sample ?? {};
   const wal = space.sample?.wal ?? { freeBytes, totalBytes };
   return [
@@ -249,6 +252,21 @@ function spaceFamilies({ options: { space } }: MemberFigures): MetricFamily[] {
     gauge('kvorum_disk_size_bytes', "Size of the store's file system.", totalBytes),
     gauge('kvorum_wal_disk_free_bytes', "Free space on the WAL's file system.", wal.freeBytes),
     gauge('kvorum_wal_disk_size_bytes', "Size of the WAL's file system.", wal.totalBytes),
+    gauge(
+      ROOM_METRICS.limitBytes,
+      'Bytes in use at which the store is full: the quota, or what its disk allows.',
+      limitBytes,
+    ),
+    gauge(
+      ROOM_METRICS.historyBytes,
+      'Estimated bytes that a compaction would free. Present only while the store is nearly full.',
+      warning?.historyBytes ?? [],
+    ),
+    gauge(
+      ROOM_METRICS.leftSeconds,
+      'Estimated seconds until the store is full. Present only while it is nearly full and grows.',
+      warning?.leftSeconds ?? [],
+    ),
   ];
 }
 
@@ -276,13 +294,9 @@ function storeFamilies({ metrics, store }: MemberFigures, status: NodeStatus): M
       'Size of the store file in bytes.',
       status.dbSizeBytes,
     ),
+    gauge(ROOM_METRICS.usedBytes, 'Bytes in use in the store file.', status.dbSizeInUseBytes),
     gauge(
-      'etcd_mvcc_db_total_size_in_use_in_bytes',
-      'Bytes in use in the store file.',
-      status.dbSizeInUseBytes,
-    ),
-    gauge(
-      'etcd_server_quota_backend_bytes',
+      ROOM_METRICS.quotaBytes,
       'Space quota: the limit on bytes in use in the store.',
       status.quotaBytes,
     ),

@@ -19,6 +19,7 @@ import {
   type NodeConfig,
   NodeFault,
 } from '../../../include/node.ts';
+import { WHEN_FULL, type WhenFull } from '../../../include/room.ts';
 import { SAVE_AS_UTF8, settingTextProblem } from '../../base/invalid-text.ts';
 import {
   isZone,
@@ -33,7 +34,7 @@ export const NODES_MAX = 64;
 
 const LINE_FORM =
   'expected "id address port [client=PORT|unix://PATH] [role=voter|learner] ' +
-  '[zone=NAME] [leader-priority=N]"';
+  '[zone=NAME] [leader-priority=N] [when-full=reject|compact]"';
 const HOST_LABEL = /^[a-z0-9_]([a-z0-9_-]{0,61}[a-z0-9_])?$/i;
 const HOST_NAME_CHARACTERS_MAX = 253;
 
@@ -111,6 +112,7 @@ function parseLine(path: string, line: number, fields: readonly string[]): NodeC
   let clientPath: string | undefined;
   let zone: string | undefined;
   let leaderPriority: number | undefined;
+  let whenFull: WhenFull | undefined;
   for (const attribute of attributes) {
     const [, key = '', value = ''] = /^([^=]*)=?(.*)$/.exec(attribute) ?? [];
     const [name, word] = [key.toLowerCase(), value.toLowerCase()];
@@ -128,12 +130,17 @@ function parseLine(path: string, line: number, fields: readonly string[]): NodeC
     } else if (name === 'leader-priority') {
       leaderPriority =
         parsePriority(value) ?? reject(`leader priority "${value}" is not ${PRIORITY_FORM}`);
+    } else if (name === 'when-full') {
+      whenFull =
+        WHEN_FULL.find((each) => each === word) ??
+        reject(`when-full "${value}" is neither reject nor compact`);
     } else reject(`unknown attribute "${attribute}"`);
   }
   if (clientPort === port) reject(`port ${port} is both the native port and the client port`);
   const socket = clientPath === undefined ? {} : { clientPath };
   const placement = placementOf({ zone, leaderPriority });
-  return { id: Number(idField), address, port, role, clientPort, ...socket, ...placement, line };
+  const optional = { ...socket, ...placement, ...(whenFull && { whenFull }) };
+  return { id: Number(idField), address, port, role, clientPort, ...optional, line };
 }
 
 /** Returns whether a string is an IP address or a host name. */

@@ -26,8 +26,10 @@ import {
 } from '../../../include/node.ts';
 import {
   ErrorCode,
+  type Feature,
   FrameType,
   type LoggedCommand,
+  supports,
   WIRE_VERSION_MIN,
 } from '../../../include/rpc.ts';
 import type { Clock } from '../../base/clock.ts';
@@ -103,6 +105,7 @@ export class Versions {
     // If Raft rejects that entry, it rejects the command too.
     this.raiseToFloor();
     const write = unwrapCommand(command);
+    if (write.type === FrameType.AlarmSet && write.body.isAutomatic) return this.#has('room');
     if (write.type !== FrameType.Downgrade) return true;
     const isCancel = write.body.action === DowngradeAction.Cancel;
     if (isCancel && this.#tryRaise(this.#options.store.clusterVersion() + 1)) return true;
@@ -121,6 +124,11 @@ export class Versions {
     if (action === DowngradeAction.Cancel) return 0;
     if (this.#options.store.isDowngrading()) return ErrorCode.DowngradeUnderWay;
     return version < WIRE_VERSION_MIN ? ErrorCode.DowngradeTargetInvalid : 0;
+  }
+
+  /** Returns whether the next entry will be applied at a version that has a feature. */
+  #has(feature: Feature): boolean {
+    return supports(this.#pendingTarget() ?? this.#options.store.clusterVersion(), feature);
   }
 
   /** Returns whether a downgrade is in force, or is in the log and not applied yet. */

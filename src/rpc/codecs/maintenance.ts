@@ -25,11 +25,14 @@ export const DEFRAGMENT_REPLY = f.record({
 });
 
 /** Only replicated alarms can be raised or disarmed. */
-export const ALARM_SET = f.record({
-  action: f.oneOf('action', [AlarmAction.Raise, AlarmAction.Disarm], '1 raise, 2 disarm'),
-  nodeId: f.node('node id', 'An alarm can be raised only for a current member'),
-  kind: f.oneOf('kind', [AlarmKind.NoSpace, AlarmKind.Corrupt], '1 NOSPACE, 2 CORRUPT'),
-});
+export const ALARM_SET = f.join(
+  f.record({
+    action: f.oneOf('action', [AlarmAction.Raise, AlarmAction.Disarm], '1 raise, 2 disarm'),
+    nodeId: f.node('node id', 'An alarm can be raised only for a current member'),
+    kind: f.oneOf('kind', [AlarmKind.NoSpace, AlarmKind.Corrupt], '1 NOSPACE, 2 CORRUPT'),
+  }),
+  f.trailingFlags(['isAutomatic'], 'origin', 'Absent for an operator. 1: the quota'),
+);
 
 const ALARM = f.record<ReportedAlarm>({
   nodeId: f.node('node id', 'The affected member'),

@@ -35,6 +35,10 @@ export const REPORTS: { readonly [Each in MemberReport as Each['type']]: f.Codec
     target: f.node('target', 'The member that the operator chose'),
     term: f.u64('term', 'The term in which the leader accepted the request'),
   }),
+  [FrameType.Room]: f.record({
+    revision: f.u64('revision', 'The revision to compact to'),
+    isUrgent: f.flag('is urgent', 'Also if the backup lacks that revision'),
+  }),
   [FrameType.Stopping]: f.record({}),
   [FrameType.Locations]: f.record({
     locations: f.repeat(f.u8('locations'), f.record({ id: f.node('member'), ip: f.text('ip') })),

@@ -81,6 +81,7 @@ export class Backups {
 
   /** Starts following a node's role. */
   start(node: Node): void {
+    this.#reportSaved(node.member);
     this.#timer = this.#clock.every(BACKUP_TIME_PRECISION_MS, () => this.#tick(node));
   }
 
@@ -107,6 +108,7 @@ export class Backups {
   #tick({ member }: Node): void {
     if (this.#feed?.member !== member) this.#feed = new ChangeFeed(member);
     this.#feed.mark();
+    this.#reportSaved(member);
     const isLeader = member.raft.role === Role.Leader && !member.isStopped;
     const thread = this.#thread;
     const isSameTerm = thread?.feed === this.#feed && thread.term === member.raft.term;
@@ -120,6 +122,12 @@ export class Backups {
       void this.#stopThread(thread);
     }
     if (isLeader) this.#logError();
+  }
+
+  /** Keeps `--when-full=compact` from discarding history that the backup does not have yet. */
+  #reportSaved({ background }: Node['member']): void {
+    const { roomCompactor } = background.maintenance;
+    if (roomCompactor !== undefined) roomCompactor.savedRevision = this.#progress?.revision ?? 0;
   }
 
   /** The thread cannot report a target that hangs, so lateness is judged here. */

@@ -37,6 +37,7 @@ import {
   TICK_MS,
 } from '../../../include/node.ts';
 import { LEADER_PRIORITY_DEFAULT, LEADER_PRIORITY_MAX } from '../../../include/placement.ts';
+import { WHEN_FULL } from '../../../include/room.ts';
 import {
   CONNECTIONS_MAX,
   CONNECTIONS_PER_ADDRESS_MAX,
@@ -324,6 +325,12 @@ const STORAGE_SETTINGS = inGroup(SettingGroup.Storage, {
     default: QUOTA_BYTES,
     description:
       'Store size in use that raises the NOSPACE alarm (0 is the default, negative is the maximum)',
+  },
+  'when-full': {
+    type: choice(WHEN_FULL),
+    default: 'reject',
+    description:
+      'Whether a store that fills its quota or disk rejects writes, or discards its oldest history',
   },
   'auto-compaction-mode': {
     type: choice(['periodic', 'revision']),

@@ -1,7 +1,8 @@
 /** Builds the part of a ServerConfig that all front ends share, and checks related settings. */
 
 import type { Limits } from '../../../include/limits.ts';
-import type { AuditSettings, AutoCompaction } from '../../../include/node.ts';
+import type { AuditSettings, AutoCompaction, MaintenanceSettings } from '../../../include/node.ts';
+import type { WhenFull } from '../../../include/room.ts';
 import {
   type ConnectionLimits,
   type DnsConfig,
@@ -41,6 +42,7 @@ export function readTuning(settings: ServerSettings): ServerTuning {
     slowRequestMs: get('warning-unary-request-duration'),
     maintenance: {
       quotaBytes: get('quota-bytes'),
+      whenFull: get('when-full'),
       autoCompaction: readAutoCompaction(settings),
       corruptCheckMs: get('corrupt-check-time'),
       scrubMs: get('scrub-time'),
@@ -58,6 +60,16 @@ export function readTuning(settings: ServerSettings): ServerTuning {
     gateway: readGateway(settings),
     dns: dnsAddress === 'none' ? undefined : readDnsAt(settings, dnsAddress),
   };
+}
+
+/** Returns the maintenance settings of a node, whose line in nodes.conf ranks below a setting. */
+export function maintenanceOf(
+  settings: ServerSettings,
+  { maintenance }: ServerTuning,
+  whenFull: WhenFull | undefined,
+): MaintenanceSettings {
+  const isListed = whenFull !== undefined && !settings.isGiven('when-full');
+  return isListed ? { ...maintenance, whenFull } : maintenance;
 }
 
 /** Checks the election timeout against the heartbeat and its maximum. @throws ServerError */

@@ -52,9 +52,9 @@ const cases: readonly (readonly [ClusterView, string, string])[] = [
     'Backups are failing. Any one member can fail without an outage.',
   ],
   [
-    cluster({ inUseBytes: 95, quotaBytes: 100 }),
+    cluster({ nearlyFull: { reason: 'it is full', remedy: 'run `kvorum compaction`' } }),
     'warning',
-    'node-0: close to the space quota. Any one member can fail without an outage.',
+    'node-0: it is full: run “kvorum compaction”. Any one member can fail without an outage.',
   ],
   [
     cluster({}, { lag: 5_000 }),

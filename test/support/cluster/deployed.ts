@@ -76,7 +76,7 @@ export class Deployment {
     return [
       ...['serve', ...this.memberFlags(id, home)],
       ...[`--cert-file=${certFile}`, `--key-file=${keyFile}`, `--trusted-ca-file=${trustedCaFile}`],
-      '--client-cert-auth',
+      ...['--client-cert-auth', '--when-full=compact'],
       ...[`--backup-target=${this.backupTarget}`, `--backup-recipients=${this.#recipient}`],
     ];
   }

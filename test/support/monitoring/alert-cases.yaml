@@ -202,24 +202,37 @@ tests:
       - expr: *KvorumNoSpace
         eval_time: 5m
         exp_samples: [{ labels: '{job="kvorum", server_id="1"}', value: 1 }]
-  - name: "KvorumQuotaNearlyFull: above 90 %"
+  - name: "KvorumQuotaNearlyFull: a member that reports its history"
     interval: 1m
     input_series:
       - series: etcd_mvcc_db_total_size_in_use_in_bytes{job="kvorum", instance="a"}
-        values: 91x20
+        values: 80000000x20
       - series: etcd_mvcc_db_total_size_in_use_in_bytes{job="kvorum", instance="b"}
-        values: 89x20
-      - { series: 'etcd_server_quota_backend_bytes{job="kvorum", instance="a"}', values: 100x20 }
-      - { series: 'etcd_server_quota_backend_bytes{job="kvorum", instance="b"}', values: 100x20 }
+        values: 60000000x20
+      - { series: 'kvorum_store_history_bytes{job="kvorum", instance="a"}', values: 60000000x20 }
+      - { series: 'kvorum_store_limit_bytes{job="kvorum", instance="a"}', values: 100000000x20 }
+      - { series: 'kvorum_store_room_seconds{job="kvorum", instance="a"}', values: 5400x20 }
     promql_expr_test:
       - expr: &KvorumQuotaNearlyFull >-
           sum without (alertname, alertstate, severity)
           (ALERTS{alertname="KvorumQuotaNearlyFull", alertstate="firing"})
-        eval_time: 9m
+        eval_time: 1m
         exp_samples: []
       - expr: *KvorumQuotaNearlyFull
-        eval_time: 10m
+        eval_time: 2m
         exp_samples: [{ labels: '{job="kvorum", instance="a"}', value: 1 }]
+    alert_rule_test:
+      - alertname: KvorumQuotaNearlyFull
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { job: kvorum, instance: a, severity: warning }
+            exp_annotations:
+              summary: >-
+                The store of a is near the 100MB that its quota and disk allow, and 75% of it is
+                history. At this rate it is full in 1h 30m 0s.
+              remedy: >-
+                Against history, run `kvorum compaction --older-than 10m` or set --when-full=compact.
+                Otherwise delete keys, or enlarge the quota or the disk.
   - name: "KvorumDiskNearlyFull: below 15 %"
     interval: 1m
     input_series:

@@ -283,10 +283,16 @@ const requests: Sample<unknown>[] = [
   })),
   request('LEASE_LIST', FrameType.LeaseList, nothing),
   request('ALARM_LIST', FrameType.AlarmList, nothing),
-  request('ALARM_SET', FrameType.AlarmSet, (random) => ({
-    action: (1 + random.below(2)) as AlarmAction,
-    ...drawAlarm(random),
-  })),
+  request(
+    'ALARM_SET',
+    FrameType.AlarmSet,
+    (random) => ({
+      action: (1 + random.below(2)) as AlarmAction,
+      ...drawAlarm(random),
+      ...(random.below(2) === 0 && { isAutomatic: true }),
+    }),
+    false,
+  ),
   request('QUOTA_CHANGE', FrameType.QuotaChange, drawQuotaChange),
   request('QUOTA_LIST', FrameType.QuotaList, nothing),
   request('USAGE', FrameType.Usage, drawUsage),
@@ -440,6 +446,10 @@ const reports: Sample<unknown>[] = [
   report('LEADER_HOLD', FrameType.LeaderHold, (random) => ({
     target: random.below(9),
     term: drawCounter(random),
+  })),
+  report('ROOM', FrameType.Room, (random) => ({
+    revision: drawCounter(random),
+    isUrgent: random.below(2) === 0,
   })),
   report('STOPPING', FrameType.Stopping, () => ({})),
   report('LOCATIONS', FrameType.Locations, (random) => ({

@@ -111,8 +111,31 @@ backup-identity-file: /etc/kvorum/backup-identity/identity
 {{- if not (hasKey (.Values.config | default dict) "gateway-threads") }}
 gateway-threads: 1
 {{- end }}
+{{- if not (hasKey (.Values.config | default dict) "when-full") }}
+{{- with include "kvorum.whenFull" . }}
+when-full: {{ . }}
+{{- end }}
+{{- end }}
 {{- with .Values.config }}
 {{ toYaml . }}
+{{- end }}
+{{- end -}}
+
+{{/*
+The default of `when-full`. No upgrade may begin to discard history, so only a cluster that is known
+to be new gets compact. A tool that only renders the chart cannot know that.
+*/}}
+{{- define "kvorum.whenFull" -}}
+{{- $name := include "kvorum.name" . }}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+{{- range (first .spec.template.spec.containers).env }}
+{{- if eq .name "KVORUM_WHEN_FULL" }}{{ .value }}{{ end }}
+{{- end }}
+{{- else }}
+{{- $hasData := lookup "v1" "PersistentVolumeClaim" .Release.Namespace (printf "data-%s-0" $name) }}
+{{- /* Only a real cluster lists the kinds of its API versions. */}}
+{{- $isLive := and (.Capabilities.APIVersions.Has "apps/v1/StatefulSet") (not .Values.gitOps) }}
+{{- if and $isLive (not $hasData) }}compact{{ end }}
 {{- end }}
 {{- end -}}
 

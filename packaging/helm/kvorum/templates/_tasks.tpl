@@ -12,7 +12,7 @@ volumes:
   - name: wal
     emptyDir: {}
   {{- end }}
-  {{- include "kvorum.volumes" (set (pick . "Values" "Release" "Chart") "isCheck" true) | nindent 2 }}
+  {{- include "kvorum.volumes" (set (pick . "Values" "Release" "Chart" "Capabilities") "isCheck" true) | nindent 2 }}
 {{- end -}}
 
 {{/* What the containers of such a pod have in common. */}}
@@ -31,7 +31,7 @@ resources: {{ .Values.tasks.resources | default $resources | toJson }}
     - --replicas={{ .Values.replicas }}
     - --check-config
   env:
-    {{- include "kvorum.serverEnv" (set (pick . "Values" "Release" "Chart") "isCheck" true) | nindent 4 }}
+    {{- include "kvorum.serverEnv" (set (pick . "Values" "Release" "Chart" "Capabilities") "isCheck" true) | nindent 4 }}
     {{- with .Values.extraEnv }}
     {{- toYaml . | nindent 4 }}
     {{- end }}

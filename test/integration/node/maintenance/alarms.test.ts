@@ -34,17 +34,17 @@ async function alarmed(lone: LoneMember, count: number): Promise<void> {
   await until(() => lone.member.store.alarms().length === count);
 }
 
-t.test('a store that exceeds its quota rejects puts until the alarm is disarmed', async (t) => {
+t.test('a store that exceeds its quota rejects puts until it has room again', async (t) => {
   const lone = await LoneMember.start(t, { maintenance: { quotaBytes: QUOTA_BYTES } });
   t.strictSame(await alarms(lone), []);
   for (let number = 0; number < 15; number += 1) await lone.write(put(`key-${number}`));
   await alarmed(lone, 1);
-  t.strictSame(await alarms(lone), [{ nodeId: 0, kind: AlarmKind.NoSpace }]);
+  t.strictSame(await alarms(lone), [{ nodeId: 0, kind: AlarmKind.NoSpace, isAutomatic: true }]);
   await t.rejects(lone.write(put('more')), { code: ErrorCode.NoSpace });
 
   await t.test('the alarm survives a restart', async (t) => {
     await lone.restart();
-    t.strictSame(await alarms(lone), [{ nodeId: 0, kind: AlarmKind.NoSpace }]);
+    t.strictSame(await alarms(lone), [{ nodeId: 0, kind: AlarmKind.NoSpace, isAutomatic: true }]);
     await t.rejects(lone.write(put('more')), { code: ErrorCode.NoSpace });
   });
 
@@ -60,11 +60,9 @@ t.test('a store that exceeds its quota rejects puts until the alarm is disarmed'
     }
     const revision = lone.member.store.revision();
     await lone.write({ type: FrameType.Compact, body: { revision, physical: true } });
-    // Data deleted at the compact revision stays until the next compaction.
-    await lone.member.store.flush();
+    await alarmed(lone, 0);
     t.ok(lone.member.store.size().dbSizeInUseBytes < QUOTA_BYTES);
     t.ok(lone.member.store.size().dbSizeBytes > QUOTA_BYTES, 'the file has not shrunk');
-    await lone.write(alarmOf(AlarmKind.NoSpace, AlarmAction.Disarm));
     await lone.write(put('more'));
     await lone.member.store.flush();
     await nextTick();

@@ -34,15 +34,15 @@ t.test('a follower over its quota stops growth on the whole cluster', async (t) 
     await until(() => raft.log.startIndex >= alarmIndex);
     const id = await cluster.addVoter(client);
     const joined = cluster.nodes.get(id)!.member;
-    t.strictSame(joined.store.alarms(), NODE_ONE_FULL);
+    t.strictSame(joined.store.alarms(), [{ ...NODE_ONE_FULL[0], isAutomatic: true }]);
     const status = await client.status({ endpoint: `127.0.0.1:${cluster.ports.get(id)}` });
     t.strictSame(status.alarms, NODE_ONE_FULL);
   });
 
-  await t.test('the alarm stays disarmed once there is space', async (t) => {
-    await cluster.stopNode(1);
-    await cluster.startNode(1);
-    t.strictSame((await client.disarmAlarm(NODE_ONE_FULL[0]!)).alarms, NODE_ONE_FULL);
+  await t.test('the alarm ends when the cluster restarts with a larger quota', async (t) => {
+    await Promise.all([...cluster.nodes.keys()].map((id) => cluster.stopNode(id)));
+    for (const id of [1, 0]) await cluster.startNode(id);
+    await until(async () => (await client.alarms()).alarms.length === 0);
     await t.resolves(client.put('a', '1'));
     t.strictSame((await client.alarms()).alarms, []);
   });

@@ -118,3 +118,24 @@ t.test('a hung disk has only one measurement in flight', async (t) => {
   for (let count = 0; count < 3; count += 1) await isLowWith({ isHung: true });
   t.equal(measuredCount(), 1);
 });
+
+t.test("a store's limit is the size at which its disk would be low", async (t) => {
+  const { space, isLowWith } = start();
+  await isLowWith({ free: 200, size: 10, inUse: 10, keys: 100_000 });
+  const limit = space.storeBytesMax / MIB;
+  t.equal(Math.round(limit), Math.round((210 - 64) / 6));
+  const grownTo = (size) => isLowWith({ free: 210 - size, size, inUse: size });
+  t.notOk(await grownTo(limit - 1));
+  t.ok(await grownTo(limit + 1));
+});
+
+t.test('a temporary copy of the store does not lower its limit, but other files do', async (t) => {
+  const { space, isLowWith } = start();
+  await isLowWith({ free: 1_000 });
+  const limitBytes = space.storeBytesMax;
+  space.noteCopy();
+  await isLowWith({ free: 900 });
+  t.equal(space.storeBytesMax, limitBytes);
+  await isLowWith({ free: 850 });
+  t.equal(space.storeBytesMax, limitBytes - 50 * MIB);
+});

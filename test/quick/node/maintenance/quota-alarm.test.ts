@@ -4,12 +4,12 @@ import t from 'tap';
 import { AlarmKind } from '../../../../include/kvstore.ts';
 import { NO_LOG } from '../../../../include/log.ts';
 import { DEADLINE_CHECK_MS, NO_NODE, Role } from '../../../../include/node.ts';
-import { Alarms } from '../../../../src/node/maintenance/alarms.ts';
+import { Alarms, OVER_QUOTA_MS_MAX } from '../../../../src/node/maintenance/alarms.ts';
 
 const QUOTA_BYTES = 100;
 
 /** Creates the alarms of a leader whose store is described by `state`. */
-function start() {
+function start(isMakingRoom = false) {
   const raised = [{ nodeId: 0, kind: AlarmKind.NoSpace }];
   const state = { applied: 7, durable: 7, inUseBytes: 200, alarms: raised, proposals: 0 };
   let nowMs = 0;
@@ -27,7 +27,6 @@ function start() {
       corruption: () => undefined,
       isHalted: () => false,
       applied: () => ({ index: state.applied }) as never,
-      expireHolds: () => {},
       durableApplied: () => state.durable,
       unflushedBytes: () => state.applied - state.durable,
     },
@@ -36,13 +35,15 @@ function start() {
     proposer: {
       propose: () => {
         state.proposals += 1;
+        return true;
       },
     } as never,
-    transport: { report: () => {}, peers: [] } as never,
+    transport: { report: () => {}, peers: () => [] } as never,
     quotaBytes: QUOTA_BYTES,
+    isMakingRoom: () => isMakingRoom,
   });
-  const look = (): void => {
-    nowMs += 3 * DEADLINE_CHECK_MS;
+  const look = (afterMs = 3 * DEADLINE_CHECK_MS): void => {
+    nowMs += afterMs;
     alarms.tick();
   };
   return { state, look };
@@ -68,4 +69,14 @@ t.test('a store above its quota raises the alarm once it has flushed', async (t)
   Object.assign(state, { applied: 12, durable: 9 });
   look();
   t.equal(state.proposals, 1, 'later unflushed writes do not delay the alarm');
+});
+
+t.test('a compaction that is making room delays the alarm, but not for ever', async (t) => {
+  const { state, look } = start(true);
+  state.alarms = [];
+  look();
+  look(OVER_QUOTA_MS_MAX - DEADLINE_CHECK_MS);
+  t.equal(state.proposals, 0);
+  look();
+  t.equal(state.proposals, 1);
 });

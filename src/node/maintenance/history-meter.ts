@@ -1,0 +1,102 @@
+/**
+ * Knows how much space the history takes, and which compaction would free a given part of it.
+ *
+ * Revisions are only appended, so each is scanned once, and only while the store is nearly full.
+ * The result is a running total with marks, from which a compaction takes the oldest.
+ */
+
+import { COMPACT_STEP_BYTES_MAX, type Store, Table } from '../../../include/kvstore.ts';
+import type { HistoryStep } from '../../../include/room.ts';
+import type { ErrorCode } from '../../../include/rpc.ts';
+import { type PassHost, PassRunner } from '../read/pass-runner.ts';
+import type { Throttle } from './throttle.ts';
+
+/** Marks in a history that is as large as the store. */
+const MARKS_PER_STORE = 200;
+
+/** Milliseconds of pause per millisecond of work, as for a compaction. */
+const PAUSE_FACTOR = 3;
+
+/** What a HistoryMeter needs from its member. */
+export type HistoryMeterOptions = PassHost & {
+  readonly store: Pick<Store, 'scanHistory' | 'revision' | 'durableCompacted' | 'isHalted'>;
+  readonly throttle: Pick<Throttle, 'after'>;
+  readonly onFatal: (cause: unknown) => void;
+};
+
+/** The running total of the history up to a revision. */
+type Mark = { readonly revision: number; readonly totalBytes: number };
+
+/** Measures the history of one store. */
+export class HistoryMeter {
+  /** Whether a scan has reached its end since the meter last rested. */
+  isComplete = false;
+  readonly #options: HistoryMeterOptions;
+  /** Oldest first. Only the first may be compacted. */
+  readonly #marks: Mark[] = [{ revision: 0, totalBytes: 0 }];
+  #cursor: Buffer = Buffer.alloc(0);
+  #scannedRevision = 0;
+  #isScanning = false;
+
+  constructor(options: HistoryMeterOptions) {
+    this.#options = options;
+  }
+
+  /** The history that has been found so far, and that the store's file still holds. */
+  get sizeBytes(): number {
+    return this.#marks.at(-1)!.totalBytes - this.#marks[0]!.totalBytes;
+  }
+
+  /** Returns the first compaction that frees about this much, which must be above 0. */
+  revisionFreeing(sizeBytes: number): number {
+    const wantedBytes = this.#marks[0]!.totalBytes + Math.min(sizeBytes, this.sizeBytes);
+    return this.#marks.find(({ totalBytes }) => totalBytes >= wantedBytes)!.revision;
+  }
+
+  /** Forgets what has been compacted, and scans the new revisions. */
+  update(storeBytes: number): void {
+    const { store, onFatal } = this.#options;
+    const compacted = store.durableCompacted();
+    const removedCount = this.#marks.findLastIndex(({ revision }) => revision <= compacted);
+    this.#marks.splice(0, removedCount);
+    if (this.#isScanning || store.isHalted()) return;
+    if (this.isComplete && store.revision() === this.#scannedRevision) return;
+    this.#scan(storeBytes / MARKS_PER_STORE).catch(onFatal);
+  }
+
+  /** Notes that the store has room, so that no scan follows its writes. */
+  rest(): void {
+    this.isComplete = false;
+  }
+
+  async #scan(markBytes: number): Promise<void> {
+    const { store, throttle } = this.#options;
+    const revisionMax = store.revision();
+    const bytesMax = Math.min(markBytes, COMPACT_STEP_BYTES_MAX);
+    const runner = new PassRunner(this.#options, {
+      pause: (next, stepMs = 0) => throttle.after(PAUSE_FACTOR * stepMs, next),
+    });
+    this.#isScanning = true;
+    for (;;) {
+      const step = await runner.step<HistoryStep | ErrorCode | undefined>(
+        this.#cursor.length === 0 ? undefined : { table: Table.Revisions, from: this.#cursor },
+        () => store.scanHistory(this.#cursor, revisionMax, bytesMax),
+        () => undefined,
+      );
+      if (typeof step !== 'object') break;
+      this.#cursor = step.next;
+      if (step.sizeBytes > 0) this.#add(step, markBytes);
+      this.#scannedRevision = Math.max(this.#scannedRevision, step.revision);
+      this.isComplete ||= step.isAtEnd;
+      if (step.isAtEnd) break;
+    }
+    this.#isScanning = false;
+  }
+
+  /** Extends the last mark until it spans `markBytes`. */
+  #add({ revision, sizeBytes }: HistoryStep, markBytes: number): void {
+    const [before, last] = [this.#marks.at(-2), this.#marks.at(-1)!];
+    if (before !== undefined && last.totalBytes - before.totalBytes < markBytes) this.#marks.pop();
+    this.#marks.push({ revision, totalBytes: last.totalBytes + sizeBytes });
+  }
+}

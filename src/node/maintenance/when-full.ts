@@ -1,0 +1,112 @@
+/**
+ * `--when-full=compact`: discards the oldest history of a store that fills (include/room.ts).
+ *
+ * Disks and files differ, so each member judges its own room, and asks the leader for a compaction.
+ * Both must have the setting. A member takes the next step only once its file shows the last one.
+ *
+ * A step discards at most the older half of the history. A store that is full of current values
+ * thus keeps its latest revisions, which watches need in order to resume.
+ *
+ * The cluster's history does not pay for one member's disk beyond what helps: a disk that is too
+ * full for the current values asks for nothing, and only one that may stop the writes overrides the
+ * backup.
+ */
+
+import type { Store } from '../../../include/kvstore.ts';
+import type { Log } from '../../../include/log.ts';
+import { NO_NODE, type NodeId, Role } from '../../../include/node.ts';
+import {
+  ROOM_COMPACT_SHARE,
+  ROOM_MEASURED_SHARE,
+  ROOM_URGENT_SHARE,
+  type RoomRequest,
+} from '../../../include/room.ts';
+import { FrameType, supports } from '../../../include/rpc.ts';
+import type { Clock } from '../../base/clock.ts';
+import type { Transport } from '../peers/transport.ts';
+import type { Raft } from '../raft/raft.ts';
+import type { HistoryMeter } from './history-meter.ts';
+import type { StoreRoom } from './store-room.ts';
+
+/** The smallest step, as a share of the limit. Less history is not worth discarding. */
+const STEP_SHARE_MIN = 0.01;
+
+/** Milliseconds after which a step that has not been applied is asked for, or proposed, again. */
+const RETRY_MS = 500;
+
+/** What a RoomCompactor needs from its member. */
+export type RoomCompactorOptions = {
+  readonly raft: Pick<Raft, 'id' | 'role' | 'leader'>;
+  readonly store: Pick<Store, 'compactRevision' | 'durableCompacted' | 'hurryCompaction'>;
+  readonly clock: Pick<Clock, 'nowMs'>;
+  readonly log: Log;
+  readonly transport: Pick<Transport, 'report' | 'versionOf'>;
+  readonly room: Pick<StoreRoom, 'usedBytes' | 'limitBytes' | 'share'>;
+  readonly history: Pick<HistoryMeter, 'sizeBytes' | 'isComplete' | 'revisionFreeing'>;
+  readonly quotaBytes: number;
+  /** Returns whether this member's disk, or those of a majority, have only their reserve left. */
+  readonly lacksDiskSpace: () => boolean;
+  /** Proposes a compaction and returns whether it was accepted. */
+  readonly compact: (revision: number) => boolean;
+};
+
+/** Compacts for one member. */
+export class RoomCompactor {
+  /** The last revision that this leader's continuous backup is known to hold, if it has one. */
+  savedRevision: number = Number.POSITIVE_INFINITY;
+  readonly #options: RoomCompactorOptions;
+  #askedMs = Number.NEGATIVE_INFINITY;
+  #proposedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(options: RoomCompactorOptions) {
+    this.#options = options;
+  }
+
+  /** Returns false once it is known that the store would exceed a size even without history. */
+  mayFitInto(sizeBytes: number): boolean {
+    const { room, history } = this.#options;
+    return !history.isComplete || room.usedBytes - history.sizeBytes <= sizeBytes;
+  }
+
+  /** Asks for the next step, if one is needed. */
+  tick(): void {
+    const { raft, store, clock, transport, room, quotaBytes } = this.#options;
+    if (room.share < ROOM_COMPACT_SHARE) return;
+    if (room.limitBytes < quotaBytes && !this.mayFitInto(room.limitBytes)) return;
+    if (store.durableCompacted() < store.compactRevision()) {
+      if (room.share >= ROOM_URGENT_SHARE) store.hurryCompaction();
+      return;
+    }
+    const revision = this.#nextRevision();
+    if (revision === undefined || clock.nowMs() - this.#askedMs < RETRY_MS) return;
+    this.#askedMs = clock.nowMs();
+    const body = { revision, isUrgent: room.usedBytes >= ROOM_URGENT_SHARE * quotaBytes };
+    if (raft.role === Role.Leader) this.handleRequest(raft.id, body);
+    else if (raft.leader !== NO_NODE && supports(transport.versionOf(raft.leader), 'room')) {
+      transport.report(raft.leader, { type: FrameType.Room, body });
+    }
+  }
+
+  /** On the leader, proposes the step that a member needs. */
+  handleRequest(member: NodeId, { revision: wanted, isUrgent }: RoomRequest): void {
+    const { raft, store, clock, log, room, lacksDiskSpace, compact } = this.#options;
+    if (raft.role !== Role.Leader || clock.nowMs() - this.#proposedMs < RETRY_MS) return;
+    const mayWait = !isUrgent && room.share < ROOM_URGENT_SHARE && !lacksDiskSpace();
+    const revision = mayWait ? Math.min(wanted, this.savedRevision) : wanted;
+    const fromRevision = Math.max(1, store.compactRevision());
+    if (revision <= fromRevision || !compact(revision)) return;
+    this.#proposedMs = clock.nowMs();
+    const fields = { fromRevision, toRevision: revision - 1, member };
+    if (revision <= this.savedRevision) log.info('discarding history', fields);
+    else log.warn('discarding history ahead of the backup', fields);
+  }
+
+  #nextRevision(): number | undefined {
+    const { room, history } = this.#options;
+    const excessBytes = room.usedBytes - ROOM_MEASURED_SHARE * room.limitBytes;
+    const stepBytes = Math.min(excessBytes, history.sizeBytes / 2);
+    const isFinal = history.isComplete || stepBytes === excessBytes;
+    if (!isFinal || stepBytes <= STEP_SHARE_MIN * room.limitBytes) return undefined;
+    return history.revisionFreeing(stepBytes);
+  }
+}
