@@ -127,7 +127,11 @@ export class Outbox implements Unread {
     const release = (): void => {
       if (!releases.delete(release)) return;
       for (const buffer of shared) all.release(buffer);
-      if (release === this.#largestRelease) this.#largestBytes = 0;
+      if (release === this.#largestRelease) {
+        this.#largestBytes = 0;
+        // This closure refers to the buffers, which an idle connection would otherwise keep.
+        this.#largestRelease = undefined;
+      }
       this.#grow(-sizeBytes, -copiedBytes);
     };
     if (this.#isClosed) return release;

@@ -1,8 +1,10 @@
 /** The bound on unread response bytes across connections, and the work that waits for it. */
 
+import { setFlagsFromString } from 'node:v8';
 import t from 'tap';
 import { SMALL_MESSAGE_BYTES } from '../../../../include/memory.ts';
 import { CLIENT_STALL_MAX_MS } from '../../../../include/rpc.ts';
+import { collectGarbage } from '../../../../src/base/garbage.ts';
 import { Outbox, Outboxes } from '../../../../src/gateway/calls/outbox.ts';
 import { Http2Stream } from '../../../../src/gateway/http2/stream.ts';
 import { ManualClock } from '../../../support/rpc/manual-clock.ts';
@@ -161,3 +163,18 @@ t.test(
     t.strictSame(begun, [0, 2, 4, 3, 1]);
   },
 );
+
+t.test('an idle connection does not keep the last buffer that it has sent', async (t) => {
+  const outbox = start(0).open();
+  const send = () => {
+    const buffer = Buffer.alloc(MIB);
+    outbox.hold(MIB, 0, [buffer])();
+    return new WeakRef(buffer);
+  };
+  const sent = send();
+  await nextTick();
+  setFlagsFromString('--expose-gc');
+  collectGarbage();
+  t.equal(sent.deref(), undefined);
+  t.equal(outbox.retainedBytes, 0);
+});
