@@ -5,7 +5,7 @@
 
 import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
-import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises';
+import { chmod, mkdir, mkdtemp, readFile, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import t from 'tap';
 import manifest from '../../package.json' with { type: 'json' };
@@ -43,7 +43,7 @@ async function buildPackage(): Promise<string> {
 
 /** A system without packages, that dpkg can install into. */
 async function createSystem(): Promise<string> {
-  const system = join(directory, 'system');
+  const system = await mkdtemp(join(directory, 'system-'));
   await mkdir(join(system, 'var/lib/dpkg/info'), { recursive: true });
   await mkdir(join(system, 'var/lib/dpkg/updates'));
   await mkdir(join(system, 'etc'));
