@@ -11,7 +11,7 @@
  *
  * A throttled ticket waits in one further queue, apart from its connection's other requests, which
  * may name keys that have another limit or none. One per connection and limit is tried again at
- * each tick, and two after each success.
+ * each tick, or less often if it is large, and two after each success.
  *
  * Invariants: a ticket waits in one queue, is in flight, or is done. The ticker runs while a ticket
  * waits. Beyond `queuedWorkMax`, the account with the most queued work loses its newest ticket.
@@ -34,6 +34,12 @@ const TICK_MS = 25;
 
 /** Ticks in a generation of the windows. */
 const GENERATION_TICKS = 10;
+
+/** The work that a throttled account may send again per tick. Each attempt copies its request. */
+const RETRIED_WORK = 64 * 1024;
+
+/** The most ticks between two attempts. A limit saves up a second's worth, so no rate is lost. */
+const RETRY_TICKS_MAX = 20;
 
 /** The most work of a request that counts as small. */
 const SMALL_WORK = 4 * REQUEST_WORK;
@@ -348,7 +354,10 @@ export class Scheduler<
       for (const window of this.#windows) window.age();
     }
     for (const [kind, window] of this.#windows.entries()) this.#fill(window, this.#queues[kind]!);
-    for (const account of this.#throttled.flows()) this.#retry(account, 1);
+    for (const account of this.#throttled.flows()) {
+      const ticks = Math.ceil((account.oldest?.work ?? 1) / RETRIED_WORK);
+      if (this.#tickCount % Math.min(ticks, RETRY_TICKS_MAX) === 0) this.#retry(account, 1);
+    }
     if (this.queuedCount > 0) return;
     this.#ticker?.cancel();
     this.#ticker = undefined;

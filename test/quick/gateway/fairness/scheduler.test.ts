@@ -170,6 +170,20 @@ t.test('a rate limit delays only the requests that meet it, and fails them last'
   t.strictSame(failed, [['b', ErrorCode.RateLimited]]);
 });
 
+t.test('a large request that meets a rate limit is sent again less often', async (t) => {
+  const attemptsOf = (bytes) => {
+    const { clock, connect, respond, sent } = start();
+    connect()(put('a', bytes));
+    const rejected = times(80, () => {
+      const name = sent().length > 0 && respond(() => ErrorCode.RateLimited);
+      clock.advance(25);
+      return name;
+    });
+    return rejected.filter(Boolean).length;
+  };
+  t.strictSame([4_000, 1_000_000, 8_000_000].map(attemptsOf), [80, 5, 4]);
+});
+
 t.test('a request does not wait behind those of another limit', async (t) => {
   const { clock, connect, respond, sent } = start();
   const send = connect();
