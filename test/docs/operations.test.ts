@@ -191,7 +191,7 @@ const pages = await Promise.all((await readdir(PAGES)).map(readPage));
 t.test('every code block has a known tag, and few are skipped', async (t) => {
   const blocks = pages.flatMap((page) => page.blocks);
   const executed = ['console', 'console stopped', 'console differing'];
-  // The tests in test/helm, test/kubernetes and test/packaging run these.
+  // tenants.test.ts and the tests in test/helm, test/kubernetes and test/packaging run these.
   const runElsewhere = ['sh kubernetes', 'sh release'];
   const known = [...executed, ...runElsewhere, 'sh', 'ini', 'yaml', 'json'];
   t.strictSame(

@@ -11,6 +11,7 @@ import type { Test } from 'tap';
 import { Child } from '../child.ts';
 import { freePorts } from '../free-ports.ts';
 import { responseTo } from '../http-client.ts';
+import { temporaryDirectory } from '../temporary-directory.ts';
 import { nextPoll, until } from '../wait.ts';
 
 const TOKEN = 'let-me-in';
@@ -50,8 +51,9 @@ export async function startApiServer(
   endpoints: readonly string[],
   moreFlags: Readonly<Record<string, string>> = {},
 ): Promise<ApiServer> {
-  const directory = t.testdir({ 'tokens.csv': `${TOKEN},admin,admin,"system:masters"\n` });
+  const directory = temporaryDirectory(t);
   const file = (name: string): string => join(directory, name);
+  writeFileSync(file('tokens.csv'), `${TOKEN},admin,admin,"system:masters"\n`);
   const { privateKey, publicKey } = generateKeyPairSync('rsa', {
     modulusLength: 2_048,
     privateKeyEncoding: { type: 'pkcs1', format: 'pem' },
