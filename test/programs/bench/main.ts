@@ -29,6 +29,7 @@ import { measureRunningCost } from './running-cost.ts';
 import { measureScattered, scatteredTable } from './scattered.ts';
 import type { System } from './system.ts';
 import { defragmentTable, eventsTable, throughputTable, v2Table, watchesTable } from './table.ts';
+import { measureTenants } from './tenants.ts';
 import { measureThroughput } from './throughput.ts';
 import { measureV2 } from './v2.ts';
 import type { SystemName } from './wires.ts';
@@ -129,6 +130,7 @@ async function measureAll(bench: Bench): Promise<void> {
   if (parts.has('migration')) console.log(await measureMigration(bench));
   if (parts.has('running-cost')) console.log(await measureRunningCost(bench));
   if (parts.has('large-store')) await measureLargeStore(bench);
+  if (parts.has('tenants')) console.log(await measureTenants(bench));
 }
 
 async function measureLines(bench: Bench): Promise<void> {

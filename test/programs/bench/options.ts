@@ -25,6 +25,7 @@ export const PARTS = [
   'migration',
   'running-cost',
   'large-store',
+  'tenants',
 ] as const;
 /** One of PARTS. */
 export type Part = (typeof PARTS)[number];
@@ -41,6 +42,7 @@ const ASKED_PARTS: ReadonlySet<Part> = new Set([
   'migration',
   'running-cost',
   'large-store',
+  'tenants',
 ]);
 
 const DEFAULT_PARTS = PARTS.filter((part) => !ASKED_PARTS.has(part));
@@ -128,6 +130,14 @@ export type DistanceOptions = {
   readonly windowMs: number;
 };
 
+/** The options of the part `tenants`. */
+export type TenantsOptions = {
+  /** The number of control planes, including the three noisy ones. */
+  readonly count: number;
+  readonly warmupMs: number;
+  readonly windowMs: number;
+};
+
 /** What to measure, and for how long. */
 export type Options = {
   readonly parts: ReadonlySet<Part>;
@@ -160,6 +170,7 @@ export type Options = {
   readonly largeStore: LargeStoreOptions;
   readonly operations: OperationsOptions;
   readonly distance: DistanceOptions;
+  readonly tenants: TenantsOptions;
 };
 
 /**
@@ -220,6 +231,11 @@ export function readOptions(args: string[]): Options | undefined {
       roundTripMs: readCount('round-trip-ms', values['round-trip-ms']),
       warmupMs: quick ? 500 : 8_000,
       windowMs: quick ? 300 : 1_000,
+    },
+    tenants: {
+      count: quick ? 10 : 100,
+      warmupMs: quick ? 1_000 : 60_000,
+      windowMs: quick ? 5_000 : 20_000,
     },
   };
 }

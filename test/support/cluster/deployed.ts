@@ -82,7 +82,7 @@ export class Deployment {
   }
 
   /** Returns the TLS settings with the certificate of a user or a member. */
-  tlsOf(name: User | `node-${number}`): TlsClientSettings {
+  tlsOf(name: User | `${'node' | 'tenant'}-${number}`): TlsClientSettings {
     const [certFile, keyFile, trustedCaFile] = [`${name}.crt`, `${name}.key`, 'ca.crt'].map(
       (file) => join(this.directory, 'certs', file),
     );
@@ -90,7 +90,11 @@ export class Deployment {
   }
 
   /** Returns the contents of a user's TLS files, under the names of node:tls. */
-  pemsOf(user: User): { readonly cert: Buffer; readonly key: Buffer; readonly ca: Buffer } {
+  pemsOf(user: User | `tenant-${number}`): {
+    readonly cert: Buffer;
+    readonly key: Buffer;
+    readonly ca: Buffer;
+  } {
     const { certFile, keyFile, trustedCaFile } = this.tlsOf(user);
     const [cert, key, ca] = [certFile, keyFile, trustedCaFile].map((path) => readFileSync(path));
     return { cert, key, ca };
@@ -124,7 +128,8 @@ export function dataDirIn(home: string): string {
   return join(home, 'data');
 }
 
-async function succeed(args: readonly string[]): Promise<void> {
+/** Runs a command in this process. @throws Error if it fails */
+export async function succeed(args: readonly string[]): Promise<void> {
   const { exitCode, err } = await runCommand(args);
   if (exitCode !== 0) throw new Error(`kvorum ${args.join(' ')}: ${err}`);
 }

@@ -6,7 +6,7 @@
  * - A pod is created, bound to a node, read and run, terminated, and deleted.
  * - Three of the pod's stages write an event, whose key is attached to a shared lease.
  * - All pods are listed periodically, in pages at one revision.
- * - The history is compacted to the revision of one interval earlier.
+ * - The history is compacted to the revision of one interval earlier, except by a tenant.
  *
  * Each object has at most one write in flight, conditional on the revision of the previous write.
  * If a write gets no response, the next one may find that it took effect.
@@ -16,10 +16,14 @@ import { Ring } from '../../../src/base/ring.ts';
 import type { GrpcConnection } from './grpc-connection.ts';
 import { compact, get, grantLease, list, type Written, write } from './storage.ts';
 
-const PODS = Buffer.from('/registry/pods/');
+/** The directories of the modelled resources, below the control plane's prefix. */
+export const RESOURCES = ['leases', 'minions', 'pods', 'events'] as const;
 
-/** Interval at which due work is started. */
-const TICK_MS = 5;
+/** The interval at which due work is started, as a share of that between two renewals. */
+const TICK_SHARE = 0.2;
+
+/** The shortest such interval. */
+const TICK_MS_MIN = 5;
 
 /** Object sizes. */
 const LEASE_BYTES = 500;
@@ -53,23 +57,24 @@ export type Rates = {
   /** How long a pod runs. Starting and terminating take a tenth of this. */
   readonly podLifeMs: number;
   readonly listMs: number;
-  readonly compactMs: number;
+  /** Absent for a control plane that may not compact. */
+  readonly compactMs?: number;
 };
 
-/** Called with the latency of each write. */
-export type OnWritten = (micros: number) => void;
+/** Called with the latency of each call, and the reason for its failure, or '' on success. */
+export type OnCalled = (micros: number, failure: string) => void;
 
 /** A stored object. */
 type Stored = { readonly key: Buffer; seen: number; isBusy: boolean };
 
-/** A periodic schedule. */
+/** A periodic schedule with a random phase, so that control planes do not act in step. */
 class Every {
   readonly periodMs: number;
   #dueMs: number;
 
   constructor(periodMs: number, nowMs: number) {
     this.periodMs = periodMs;
-    this.#dueMs = nowMs + periodMs;
+    this.#dueMs = nowMs + periodMs * Math.random();
   }
 
   /** Returns the number of periods that became due since the last call. */
@@ -100,7 +105,8 @@ export class ControlPlane {
 
   readonly #connections: readonly GrpcConnection[];
   readonly #rates: Rates;
-  readonly #onWritten: OnWritten;
+  readonly #onCalled: OnCalled;
+  readonly #prefix: string;
   readonly #leases: Stored[] = [];
   readonly #nodes: Stored[] = [];
   /** The pods waiting for each of STAGES, ordered by due time. */
@@ -115,30 +121,39 @@ export class ControlPlane {
   #onIdle: () => void = () => undefined;
   #timer: NodeJS.Timeout | undefined;
 
-  /** @param connections used round-robin, as by a client with several endpoints */
-  constructor(connections: readonly GrpcConnection[], rates: Rates, onWritten: OnWritten) {
+  /**
+   * @param connections used round-robin, as by a client with several endpoints
+   * @param prefix the API server's `--etcd-prefix`
+   */
+  constructor(
+    connections: readonly GrpcConnection[],
+    rates: Rates,
+    onCalled: OnCalled,
+    prefix = '/registry',
+  ) {
     this.#connections = connections;
     this.#rates = rates;
-    this.#onWritten = onWritten;
+    this.#onCalled = onCalled;
+    this.#prefix = prefix;
     this.#pods = STAGES.map(() => new Ring());
   }
 
   /** Adds nodes until there are `nodeCount`. */
   async grow(nodeCount: number): Promise<void> {
     await this.growLeases(nodeCount);
-    await this.#create(this.#nodes, nodeCount, '/registry/minions/', NODE_BYTES);
+    await this.#create(this.#nodes, nodeCount, 'minions/', NODE_BYTES);
     if (this.#eventLease === 0n) await new Promise<void>((resolve) => this.#grantLease(resolve));
   }
 
   /** Adds only the nodes' Lease objects, up to this number. */
   growLeases(count: number): Promise<void> {
-    return this.#create(this.#leases, count, '/registry/leases/kube-node-lease/', LEASE_BYTES);
+    return this.#create(this.#leases, count, 'leases/kube-node-lease/', LEASE_BYTES);
   }
 
   /** Starts a load of nothing but renewals, spread over all Lease objects, and compactions. */
   startRenewals(perSecond: number): void {
     const renewals = new Every(1_000 / perSecond, performance.now());
-    this.#startTicking((nowMs) => {
+    this.#startTicking(renewals, (nowMs) => {
       for (let left = renewals.count(nowMs); left > 0; left -= 1) {
         this.#leaseTurn = (this.#leaseTurn + LEASE_STRIDE) % this.#leases.length;
         this.#write(this.#leases[this.#leaseTurn]!, LEASE_BYTES);
@@ -157,7 +172,7 @@ export class ControlPlane {
     let renewed = 0;
     let reported = 0;
     for (const waiting of this.#pods) waiting.clear();
-    this.#startTicking((now) => {
+    this.#startTicking(renewals, (now) => {
       for (let left = renewals.count(now); left > 0; left -= 1) {
         this.#write(this.#leases[renewed % nodeCount]!, LEASE_BYTES);
         renewed += 1;
@@ -183,13 +198,17 @@ export class ControlPlane {
   }
 
   /** Calls `onTick` until the load stops, and compacts at the configured interval. */
-  #startTicking(onTick: (nowMs: number) => void): void {
-    const compactions = new Every(this.#rates.compactMs, performance.now());
+  #startTicking(renewals: Every, onTick: (nowMs: number) => void): void {
+    const { compactMs } = this.#rates;
+    const compactions =
+      compactMs === undefined ? undefined : new Every(compactMs, performance.now());
+    // Timers of the same length that start together would stay in step.
+    const tickMs = Math.max(TICK_MS_MIN, renewals.periodMs * TICK_SHARE * (0.5 + Math.random()));
     let compacted = { version: 0, revision: 0 };
     this.#timer = setInterval(() => {
       const nowMs = performance.now();
       onTick(nowMs);
-      if (compactions.count(nowMs) === 0) return;
+      if (compactions === undefined || compactions.count(nowMs) === 0) return;
       this.#call((connection, told) =>
         compact(connection, compacted.version, compacted.revision, (result, failure) => {
           if (result !== undefined) compacted = result;
@@ -197,14 +216,14 @@ export class ControlPlane {
           told(failure);
         }),
       );
-    }, TICK_MS);
+    }, tickMs);
   }
 
-  /** Creates one object per node below a prefix, until the list has `count`. */
-  async #create(objects: Stored[], count: number, prefix: string, bytes: number): Promise<void> {
+  /** Creates one object per node in a directory, until the list has `count`. */
+  async #create(objects: Stored[], count: number, directory: string, bytes: number): Promise<void> {
     const createNext = async (): Promise<void> => {
       while (objects.length < count) {
-        const object = stored(`${prefix}node-${objects.length}`);
+        const object = stored(`${this.#prefix}/${directory}node-${objects.length}`);
         objects.push(object);
         await new Promise<void>((resolve) => this.#write(object, bytes, resolve));
       }
@@ -213,7 +232,7 @@ export class ControlPlane {
   }
 
   #createPod(): void {
-    const pod = stored(`${PODS}default/pod-${this.#podNumber}`);
+    const pod = stored(`${this.#prefix}/pods/default/pod-${this.#podNumber}`);
     this.#podNumber += 1;
     this.#write(pod, POD_BYTES, () => this.#wait(pod, 0));
   }
@@ -248,7 +267,7 @@ export class ControlPlane {
   #writeEvent(): void {
     if (this.#eventsLeft === 0) this.#grantLease();
     this.#eventsLeft -= 1;
-    const event = stored(`/registry/events/default/event-${this.#eventNumber}`);
+    const event = stored(`${this.#prefix}/events/default/event-${this.#eventNumber}`);
     this.#eventNumber += 1;
     this.#write(event, EVENT_BYTES, undefined, this.#eventLease);
   }
@@ -273,7 +292,6 @@ export class ControlPlane {
   ): void {
     if (object.isBusy) return;
     object.isBusy = true;
-    const startedMs = performance.now();
     const value = sizeBytes === undefined ? undefined : CONTENT.subarray(0, sizeBytes);
     const onWritten = (written: Written | undefined, failure: string): string => {
       object.isBusy = false;
@@ -282,7 +300,6 @@ export class ControlPlane {
       this.revision = Math.max(this.revision, written.revision);
       if (written.isDone) this.writeCount += 1;
       else this.conflictCount += 1;
-      this.#onWritten((performance.now() - startedMs) * 1_000);
       done();
       return '';
     };
@@ -308,9 +325,10 @@ export class ControlPlane {
   }
 
   /** Reads all pods, page by page. */
-  #list(from: Buffer = PODS, revision = 0, expected = 0): void {
+  #list(from?: Buffer, revision = 0, expected = 0): void {
+    const pods = Buffer.from(`${this.#prefix}/pods/`);
     this.#call((connection, told) =>
-      list(connection, PODS, from, revision, PAGE_PODS, (page, failure) => {
+      list(connection, pods, from ?? pods, revision, PAGE_PODS, (page, failure) => {
         if (page === undefined) return told(failure);
         if (revision !== 0 && page.count !== expected) {
           this.faults.push(`${page.count} pods from ${from} on, not ${expected}`);
@@ -326,8 +344,10 @@ export class ControlPlane {
   #call(run: (connection: GrpcConnection, told: (failure: string) => void) => void): void {
     this.#connectionTurn = (this.#connectionTurn + 1) % this.#connections.length;
     this.#underWayCount += 1;
+    const startedMs = performance.now();
     run(this.#connections[this.#connectionTurn]!, (failure) => {
       this.#underWayCount -= 1;
+      this.#onCalled((performance.now() - startedMs) * 1_000, failure);
       if (failure !== '') {
         this.failedCount += 1;
         this.lastFailure = failure;

@@ -1,5 +1,5 @@
 /**
- * A minimal client for concurrent gRPC calls over one plaintext socket. It does as little work as
+ * A minimal client for concurrent gRPC calls over one socket. It does as little work as
  * possible, so that the server is the bottleneck. Writes are batched per event-loop iteration.
  *
  * A call waits while the connection's flow-control window is full. A request must be under 16 KiB,
@@ -7,6 +7,7 @@
  */
 
 import type { Socket } from 'node:net';
+import type { SecureContext } from 'node:tls';
 import { Ring } from '../../../src/base/ring.ts';
 import { decode } from '../../../src/etcd/protobuf/decode.ts';
 import { encode } from '../../../src/etcd/protobuf/encode.ts';
@@ -54,7 +55,7 @@ export class GrpcConnection {
   readonly #paths: Map<string, Buffer> = new Map();
 
   /** @param endpoint `host:port` @param failed called if the connection ends unexpectedly */
-  constructor(endpoint: string, failed: (error: Error) => void) {
+  constructor(endpoint: string, failed: (error: Error) => void, tls?: SecureContext) {
     this.#authority = endpoint;
     this.#h2 = new H2Connection({
       data: (stream, bytes, start, end) => {
@@ -65,7 +66,7 @@ export class GrpcConnection {
       },
       reset: (stream, code) => this.#end(stream, `reset with code ${code}`),
     });
-    this.#socket = connectRejoining(endpoint, (bytes) => this.#read(bytes));
+    this.#socket = connectRejoining(endpoint, (bytes) => this.#read(bytes), tls);
     this.#socket.write(h2Opening());
     this.#socket.on('error', failed);
     this.#socket.on('end', () => failed(new Error(`${endpoint} closed the connection`)));

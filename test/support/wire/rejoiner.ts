@@ -4,6 +4,7 @@
  */
 
 import { connect, type Socket } from 'node:net';
+import { connect as connectTls, type SecureContext } from 'node:tls';
 
 /** Reads the complete frames at the start of borrowed bytes and returns the bytes consumed. */
 export type ReadWhole = (bytes: Buffer) => number;
@@ -40,8 +41,16 @@ export class Rejoiner {
   }
 }
 
-/** Connects to `host:port`. An exception from `read` destroys the socket with that error. */
-export function connectRejoining(endpoint: string, read: ReadWhole): Socket {
+/**
+ * Connects to `host:port`. An exception from `read` destroys the socket with that error.
+ *
+ * @param secureContext for HTTP/2 over TLS
+ */
+export function connectRejoining(
+  endpoint: string,
+  read: ReadWhole,
+  secureContext?: SecureContext,
+): Socket {
   const [host = '', port] = endpoint.split(':');
   const rejoiner = new Rejoiner(read);
   const callback = (count: number): boolean => {
@@ -52,6 +61,10 @@ export function connectRejoining(endpoint: string, read: ReadWhole): Socket {
     }
     return true;
   };
-  const socket = connect({ host, port: Number(port), noDelay: true, onread: { buffer, callback } });
-  return socket;
+  const options = { host, port: Number(port), onread: { buffer, callback } };
+  const socket: Socket =
+    secureContext === undefined
+      ? connect(options)
+      : connectTls({ ...options, secureContext, ALPNProtocols: ['h2'] });
+  return socket.setNoDelay();
 }
