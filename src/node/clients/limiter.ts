@@ -23,6 +23,9 @@ const DEBT_SECONDS_MAX = 60;
 /** A request or response is large if the limit needs more seconds than this to pay for it. */
 const SMALL_SECONDS_MAX = 0.25;
 
+/** At any rate it is large above this size, so that each page of a long list is. */
+const SMALL_BYTES_MAX = 64 * 1024;
+
 /** Responses after which older ones lose half of their weight in the average. */
 const AVERAGED_RESPONSES = 64;
 
@@ -52,7 +55,7 @@ export class Limiter {
   readonly #half: Balance = { real: 0, expected: 0 };
   /** Like `#whole.real`, but with the debt beyond DEBT_SECONDS_MAX. */
   #unforgivenBytes = 0;
-  /** The size of the last response, by `rangeIdOf`. */
+  /** The size of the largest response, by `rangeIdOf`. */
   readonly #largeRanges: Map<number, number> = new Map();
   /** The average of the responses for all other ranges. */
   #responseCount = 0;
@@ -76,7 +79,7 @@ export class Limiter {
 
   /** Returns whether a request is large, or names a range whose response was. */
   isLarge({ request, sizeBytes }: SizedRequest): boolean {
-    return this.#isLargeSize(sizeBytes) || this.#lastResponseBytes(request) !== undefined;
+    return this.#isLargeSize(sizeBytes) || this.#largestResponseBytes(request) !== undefined;
   }
 
   /** Returns the level that a request would exceed now. */
@@ -90,18 +93,20 @@ export class Limiter {
   chargeRequest(sized: SizedRequest): void {
     const { request, sizeBytes } = sized;
     const expectedBytes =
-      this.#lastResponseBytes(request) ?? this.#responseBytes / (this.#responseCount || 1);
+      this.#largestResponseBytes(request) ?? this.#responseBytes / (this.#responseCount || 1);
     this.#requests -= 1;
+    if (this.#isLargeSize(sizeBytes) && this.#largeRanges.size < LARGE_RANGES_MAX)
+      this.#remember(request, 0);
     this.#charge(sizeBytes, expectedBytes, this.#passesDebt(sized));
   }
 
   chargeResponse(request: OwnRequest, sizeBytes: number): void {
     const isRemembered =
-      this.#lastResponseBytes(request) !== undefined ||
+      this.#largestResponseBytes(request) !== undefined ||
       (this.#isLargeSize(sizeBytes) && this.#largeRanges.size < LARGE_RANGES_MAX);
     this.#charge(sizeBytes, 0, !isRemembered && this.#largeRanges.size > 0);
     if (isRemembered) {
-      this.#largeRanges.set(rangeIdOf(request), sizeBytes);
+      this.#remember(request, sizeBytes);
       return;
     }
     this.#responseBytes += sizeBytes;
@@ -111,12 +116,21 @@ export class Limiter {
     this.#responseCount /= 2;
   }
 
-  #isLargeSize(sizeBytes: number): boolean {
-    const { bytesPerSecond } = this.#limit;
-    return bytesPerSecond > 0 && sizeBytes > bytesPerSecond * SMALL_SECONDS_MAX;
+  /** A short last page must not lower what the next list of that range is expected to cost. */
+  #remember(request: OwnRequest, responseBytes: number): void {
+    const largestBytes = Math.max(responseBytes, this.#largestResponseBytes(request) ?? 0);
+    this.#largeRanges.set(rangeIdOf(request), largestBytes);
   }
 
-  #lastResponseBytes(request: OwnRequest): number | undefined {
+  #isLargeSize(sizeBytes: number): boolean {
+    const { bytesPerSecond } = this.#limit;
+    return (
+      bytesPerSecond > 0 &&
+      sizeBytes > Math.min(SMALL_BYTES_MAX, bytesPerSecond * SMALL_SECONDS_MAX)
+    );
+  }
+
+  #largestResponseBytes(request: OwnRequest): number | undefined {
     return this.#largeRanges.size > 0 ? this.#largeRanges.get(rangeIdOf(request)) : undefined;
   }
 

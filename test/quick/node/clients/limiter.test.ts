@@ -119,3 +119,26 @@ t.test('a pause does not renew the burst of large ranges before it is paid for',
   }
   t.ok(sentBytes <= 1.05 * 600 * 62 * RATE, `${sentBytes / (600 * 62 * RATE)} of the rate`);
 });
+
+t.test('a short last page does not let all waiting lists start at once', async (t) => {
+  const limiter = limiterOf();
+  const list = readOf('a/', 'a0', 20 * RATE);
+  offer(limiter, [list], 0);
+  limiter.chargeResponse(list.request, 100);
+  const lists = times(32, () => list);
+  t.equal(offer(limiter, lists, 19_500).length, 1);
+});
+
+t.test('small requests pass the debt of many pages, and of a large request', async (t) => {
+  const paged = limiterOf();
+  paged.update({ ...paged.limit, bytesPerSecond: 5_000_000 });
+  const list = readOf('a/', 'a0', 1_000_000);
+  offer(paged, [list], 0);
+  for (let page = 1; page < 100; page += 1) paged.chargeResponse(list.request, 1_000_000);
+  t.strictSame(offer(paged, [list, SMALL], 0), [SMALL]);
+
+  const written = limiterOf();
+  const large = { ...readOf('a', '', 0), sizeBytes: 10 * RATE };
+  offer(written, [large], 0);
+  t.strictSame(offer(written, [large, SMALL], 0), [SMALL]);
+});
