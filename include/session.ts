@@ -54,9 +54,10 @@ export const SESSION_CACHE_BYTES_MAX = 4 * 1024 * 1024;
 
 /**
  * Maximum bytes of cached responses across all sessions. Beyond it, the oldest responses are
- * evicted in log order, leaving only the record that their writes took effect.
+ * evicted in log order, leaving only the record that their writes took effect. A flush may copy
+ * them all twice.
  */
-export const ALL_RESPONSES_BYTES_MAX = 64 * 1024 * 1024;
+export const ALL_RESPONSES_BYTES_MAX = 16 * 1024 * 1024;
 
 /**
  * Maximum cached responses across all sessions, counting evicted ones. This is eight full

@@ -30,7 +30,12 @@ export const RULE_VERSIONS = {
   'clock-fallback': 14,
   /** PREFIX_QUOTAS_MAX and RATE_LIMITS_MAX replace their lower predecessors. */
   'many-limits': 15,
+  /** ALL_RESPONSES_BYTES_MAX applies instead of EARLIER_RESPONSES_BYTES_MAX. */
+  'small-response-cache': 15,
 };
+
+/** The limit on the bytes of all cached responses before 'small-response-cache'. */
+export const EARLIER_RESPONSES_BYTES_MAX: number = 64 * 1024 * 1024;
 
 /**
  * The cluster version from which a store may hold each kind of data. A logged downgrade to an

@@ -1,7 +1,6 @@
 /** The store's in-memory state, and the state record that persists it. */
 
 import {
-  ALL_RESPONSES_BYTES_MAX,
   ALL_RESPONSES_MAX,
   type AppliedPosition,
   type ByteMap,
@@ -40,7 +39,7 @@ import { type Deletion, decodeDeletions, encodeDeletions } from '../records/dele
 import { areCounters, readCounter, writeCounter } from '../records/key.ts';
 import { loadOversized, type OversizedCounts, saveOversized } from '../records/oversized.ts';
 import { loadPendingSkip } from '../records/pending-skip.ts';
-import { DATA_VERSIONS } from '../records/replay-rules.ts';
+import { DATA_VERSIONS, EARLIER_RESPONSES_BYTES_MAX } from '../records/replay-rules.ts';
 import { type AuthTable, loadAuth } from './auth-table.ts';
 import { CountCache } from './count-cache.ts';
 import { loadQuotas, type QuotaTable, saveQuotas } from './quota-table.ts';
@@ -129,7 +128,7 @@ export type StoreLimits = {
   readonly quotaStepBytesMax: number;
   /** Bytes of values that one transaction may copy: the same on all members. */
   readonly txnCopiedBytesMax: number;
-  /** Limits on the cached responses of all sessions: the same on all members. */
+  /** Limits on the cached responses of all sessions, at any version: the same on all members. */
   readonly responsesBytesMax: number;
   readonly responsesMax: number;
   /** Limits on the v2 event history: the same on all members. */
@@ -155,7 +154,7 @@ export const STORE_LIMITS: StoreLimits = {
   deleteStepKeysMax: DELETE_STEP_KEYS_MAX,
   quotaStepBytesMax: QUOTA_STEP_BYTES_MAX,
   txnCopiedBytesMax: TXN_COPIED_BYTES_MAX,
-  responsesBytesMax: ALL_RESPONSES_BYTES_MAX,
+  responsesBytesMax: EARLIER_RESPONSES_BYTES_MAX,
   responsesMax: ALL_RESPONSES_MAX,
   v2HistoryEventsMax: V2_HISTORY_EVENTS_MAX,
   v2HistoryBytesMax: V2_HISTORY_BYTES_MAX,

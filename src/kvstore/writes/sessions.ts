@@ -9,6 +9,7 @@
  */
 
 import {
+  ALL_RESPONSES_BYTES_MAX,
   SESSION_CACHE_BYTES_MAX,
   SESSION_LIST_MAX,
   SESSION_RESPONSES_MAX,
@@ -203,9 +204,11 @@ function limitsResponses({ clusterVersion }: StoreState): boolean {
  * Evicts the oldest responses while they exceed the byte limit, and then ends the session with the
  * oldest response while they exceed the count limit.
  */
-function enforceResponseLimits({ sessions, limits }: StoreState): void {
+function enforceResponseLimits({ sessions, limits, clusterVersion }: StoreState): void {
   const { open, order } = sessions;
-  while (order.sizeBytes > limits.responsesBytesMax) {
+  const isSmall = hasRule(clusterVersion, 'small-response-cache');
+  const bytesMax = Math.min(limits.responsesBytesMax, isSmall ? ALL_RESPONSES_BYTES_MAX : Infinity);
+  while (order.sizeBytes > bytesMax) {
     const oldest = oldestLarge(order);
     if (oldest === undefined) break;
     const session = open.get(oldest.session);

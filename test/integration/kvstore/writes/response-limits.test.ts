@@ -2,6 +2,7 @@
 
 import t from 'tap';
 import { type Store, type StoreLocation, Table } from '../../../../include/kvstore.ts';
+import { ALL_RESPONSES_BYTES_MAX } from '../../../../include/session.ts';
 import { createRandom } from '../../../../src/base/random.ts';
 import { RULE_VERSIONS } from '../../../../src/kvstore/records/replay-rules.ts';
 import { STORE_LIMITS, type StoreLimits } from '../../../../src/kvstore/state/store-state.ts';
@@ -187,4 +188,20 @@ t.test('members evict the same responses, however often each restarts', async (t
     }
   }
   t.pass('no difference found');
+});
+
+t.test('the cache shrinks only once the cluster version has the smaller limit', async (t) => {
+  const { store, sessions } = await begin(createMemoryLocation(), 6, STORE_LIMITS);
+  raise(store);
+  const put = () => store.put(putOf('a', 'v'.repeat(60_000), { prevKv: true }));
+  for (const session of sessions) {
+    for (let sequence = 1; sequence <= 60; sequence += 1) {
+      shownEntry(store, () => store.once({ session, sequence, acknowledged: 0 }, put));
+    }
+  }
+  t.ok(store.sessionPayloadBytes() > ALL_RESPONSES_BYTES_MAX);
+  shownEntry(store, () => store.raiseClusterVersion(RULE_VERSIONS['small-response-cache']));
+  write(store, sessions[0], 61);
+  t.ok(store.sessionPayloadBytes() <= ALL_RESPONSES_BYTES_MAX);
+  await store.close();
 });
