@@ -25,6 +25,9 @@ export const ROOM_WARNING_SHARES: Readonly<Record<WhenFull, number>> = {
   compact: ROOM_URGENT_SHARE,
 };
 
+/** Milliseconds for which no write fails for lack of space while `compact` may be making room. */
+export const MAKING_ROOM_MS_MAX = 30_000;
+
 /** The gauges from which a client rebuilds a RoomWarning. */
 export const ROOM_METRICS = {
   usedBytes: 'etcd_mvcc_db_total_size_in_use_in_bytes',

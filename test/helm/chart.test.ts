@@ -266,14 +266,13 @@ t.test('unknown and contradictory values are rejected', async (t) => {
   }
 });
 
-t.test('only a cluster that is known to be new discards history by default', async (t) => {
+t.test('a render discards history only if its values say so', async (t) => {
   const whenFull = (values: string, ...flags: string[]) => {
     const { stdout } = helm('template', 'db', CHART, '--set', `${OWN_TLS},${values}`, ...flags);
     return /KVORUM_WHEN_FULL\s+value: "(\w+)"/.exec(stdout)?.[1];
   };
-  const live = '--api-versions=apps/v1/StatefulSet';
-  t.equal(whenFull('replicas=3', live), 'compact');
-  t.equal(whenFull('config.when-full=reject', live), 'reject');
-  t.equal(whenFull(GIT_OPS, live), undefined);
+  t.equal(whenFull('config.when-full=compact'), 'compact');
+  t.equal(whenFull('config.when-full=reject'), undefined);
+  t.equal(whenFull('replicas=3', '--api-versions=apps/v1/StatefulSet'), undefined, 'as Argo CD');
   t.equal(whenFull('replicas=3'), undefined);
 });

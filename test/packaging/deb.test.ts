@@ -122,7 +122,7 @@ t.test('the Debian package', needs('dpkg-deb'), async (t) => {
     const compacts = () => /^0 .* when-full=compact$/m.test(readFileSync(conf, 'utf8'));
     dpkg(system, '-i', deb);
     t.ok(compacts());
-    await mkdir(join(system, 'var/lib/kvorum/0'), { recursive: true });
+    await mkdir(join(system, 'var/lib/kvorum/1'), { recursive: true });
     dpkg(system, '--purge', 'kvorum');
     dpkg(system, '-i', deb);
     t.notOk(compacts(), 'an installation beside old data');

@@ -81,8 +81,9 @@ forceToken: ""
 
 # config has further settings of `kvorum serve`, by their YAML keys, such as `quota-bytes: 4GiB`.
 # `gateway-threads` defaults to 1 here; each thread needs 512Mi of memory.
-# `when-full` defaults to compact in a cluster that this chart installs on new volumes, unless gitOps
-# is set: a store that fills then discards its oldest history. An upgrade keeps the cluster's value.
+# `when-full` defaults to compact in a cluster that this chart installs on new volumes, in an
+# existing namespace and without gitOps: a store that fills then discards its oldest history. An
+# upgrade keeps the cluster's value.
 config: {}
 
 service:

@@ -47,8 +47,8 @@ const IDLE_POLL_MS = 5_000;
 /** A burst of writes makes a disk low only until its flush. A longer shortage is real. */
 export const LOW_SETTLED_MS = 2 * FLUSH_MS;
 
-/** Milliseconds for which a temporary copy may outlast its task, to be uploaded or freed. */
-const COPY_LINGER_MS = 300_000;
+/** Milliseconds for which a temporary copy may outlast its task, while it is freed. */
+const COPY_LINGER_MS = 60_000;
 
 /** What DiskSpace needs from its member. */
 export type DiskSpaceOptions = {

@@ -16,6 +16,7 @@ import {
 } from '../../../include/kvstore.ts';
 import type { Log, LogFields } from '../../../include/log.ts';
 import { DEADLINE_CHECK_MS, type LogIndex, NO_NODE, Role } from '../../../include/node.ts';
+import { MAKING_ROOM_MS_MAX } from '../../../include/room.ts';
 import { FrameType } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
@@ -27,9 +28,6 @@ import type * as core from '../raft/raft.ts';
 
 /** Milliseconds before retrying an alarm that has not been applied yet. */
 const RAISE_RETRY_MS = 1_000;
-
-/** Milliseconds for which a store may exceed its quota while `--when-full=compact` makes room. */
-export const OVER_QUOTA_MS_MAX = 30_000;
 
 /** What Alarms needs from its member. */
 export type AlarmsOptions = {
@@ -117,7 +115,7 @@ export class Alarms {
     // Removed data counts until it is flushed, so wait for that before raising the alarm again.
     if (this.#overIndex < 0) [this.#overIndex, this.#overSinceMs] = [index, nowMs];
     if (store.durableApplied() < this.#overIndex) return;
-    if (nowMs - this.#overSinceMs < OVER_QUOTA_MS_MAX && isMakingRoom()) return;
+    if (nowMs - this.#overSinceMs < MAKING_ROOM_MS_MAX && isMakingRoom()) return;
     if (nowMs - this.#raisedMs < RAISE_RETRY_MS) return;
     this.#raisedMs = nowMs;
     this.raise(alarm);

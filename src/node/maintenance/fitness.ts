@@ -15,7 +15,8 @@
  *   LAST_RESORT_ELECTIONS timeouts. If it wins, it replicates its log and then hands over.
  * - A stalled leader yields only to a voter whose disk has recently been SLOWER_FACTOR times as
  *   fast, so leadership does not circle among disks that are all slow.
- * - Writes that grow the store fail with NoSpace only if no majority has space for them.
+ * - Writes that grow the store fail with NoSpace only if no majority has space for them. They
+ *   are only delayed at first if `--when-full=compact` may make room.
  *
  * Disk alarms are derived from this state and never enter the log. A full disk could not write
  * them, and a replicated NOSPACE would stop a healthy majority. They end when their cause does.
@@ -33,6 +34,7 @@ import {
   TICK_MS,
   TICKS_SLEPT_MAX,
 } from '../../../include/node.ts';
+import { MAKING_ROOM_MS_MAX } from '../../../include/room.ts';
 import {
   type Command,
   ErrorCode,
@@ -92,6 +94,8 @@ export type FitnessOptions = {
   /** Whether a write has failed for lack of space and is being retried. */
   readonly isDiskFull: () => boolean;
   readonly isCorrupt: () => boolean;
+  /** Returns whether history is being discarded that may end a shortage of disk space. */
+  readonly isMakingRoom: () => boolean;
   readonly schedulePump: () => void;
 };
 
@@ -120,6 +124,8 @@ export class Fitness {
   #handover: Handover | undefined;
   /** Cached until the next tick, because every write checks it while any member lacks space. */
   #shortage: { readonly isLow: boolean; readonly isShort: boolean } | undefined;
+  /** The last tick at which a majority had space. */
+  #hadSpaceMs = 0;
   #isStallLogged = false;
   #isCorruptWaitLogged = false;
 
@@ -165,12 +171,14 @@ export class Fitness {
 
   /** Returns the error with which a leader rejects a write, or 0 if there is space for it. */
   admit(command: Command | OnceCommand, sizeBytes: number): ErrorCode | 0 {
-    const { space, isDiskFull } = this.#options;
+    const { space, isDiskFull, isMakingRoom } = this.#options;
     if (isDiskFull()) return this.#expectsSuccessor() ? ErrorCode.NoLeader : ErrorCode.NoSpace;
     const isShort = this.#isShortOfSpace();
     const write = command.type === FrameType.Once ? command.command : command;
     if ((isShort || space.isLow) && handlerOf(write).growsStore(write)) {
-      if (isShort) return ErrorCode.NoSpace;
+      const isRecent = this.#tickedMs - this.#hadSpaceMs < MAKING_ROOM_MS_MAX;
+      if (isShort)
+        return isRecent && isMakingRoom() ? ErrorCode.TooManyRequests : ErrorCode.NoSpace;
       // Protect the reserve until a flush or a successor ends the shortage. Clients retry.
       if (this.#expectsSuccessor()) return ErrorCode.TooManyRequests;
     }
@@ -207,6 +215,7 @@ export class Fitness {
     space.tick();
     this.#meter.sample(elapsedMs);
     this.#assess(nowMs);
+    if (!this.#isShortOfSpace()) this.#hadSpaceMs = nowMs;
 
     const isFit = severityOf(this.#own) === Severity.Fit;
     this.#abstain(isFit, elapsedMs);

@@ -19,7 +19,10 @@ const PAUSE_FACTOR = 3;
 
 /** What a HistoryMeter needs from its member. */
 export type HistoryMeterOptions = PassHost & {
-  readonly store: Pick<Store, 'scanHistory' | 'revision' | 'durableCompacted' | 'isHalted'>;
+  readonly store: Pick<
+    Store,
+    'deletions' | 'scanHistory' | 'revision' | 'compactRevision' | 'durableCompacted' | 'isHalted'
+  >;
   readonly throttle: Pick<Throttle, 'after'>;
   readonly onFatal: (cause: unknown) => void;
 };
@@ -31,6 +34,8 @@ type Mark = { readonly revision: number; readonly totalBytes: number };
 export class HistoryMeter {
   /** Whether a scan has reached its end since the meter last rested. */
   isComplete = false;
+  /** At most what the store would take without history; 0 until a scan has found that out. */
+  currentBytes = 0;
   readonly #options: HistoryMeterOptions;
   /** Oldest first. Only the first may be compacted. */
   readonly #marks: Mark[] = [{ revision: 0, totalBytes: 0 }];
@@ -61,16 +66,19 @@ export class HistoryMeter {
     this.#marks.splice(0, removedCount);
     if (this.#isScanning || store.isHalted()) return;
     if (this.isComplete && store.revision() === this.#scannedRevision) return;
-    this.#scan(storeBytes / MARKS_PER_STORE).catch(onFatal);
+    this.#scan(storeBytes).catch(onFatal);
   }
 
   /** Notes that the store has room, so that no scan follows its writes. */
   rest(): void {
     this.isComplete = false;
+    this.currentBytes = 0;
   }
 
-  async #scan(markBytes: number): Promise<void> {
+  async #scan(storeBytes: number): Promise<void> {
     const { store, throttle } = this.#options;
+    const markBytes = storeBytes / MARKS_PER_STORE;
+    const compacted = store.durableCompacted();
     const revisionMax = store.revision();
     const bytesMax = Math.min(markBytes, COMPACT_STEP_BYTES_MAX);
     const runner = new PassRunner(this.#options, {
@@ -87,8 +95,12 @@ export class HistoryMeter {
       this.#cursor = step.next;
       if (step.sizeBytes > 0) this.#add(step, markBytes);
       this.#scannedRevision = Math.max(this.#scannedRevision, step.revision);
-      this.isComplete ||= step.isAtEnd;
-      if (step.isAtEnd) break;
+      if (!step.isAtEnd) continue;
+      this.isComplete = true;
+      // A size and a history of different moments would make writes look like current values.
+      const isConsistent = store.compactRevision() === compacted && store.deletions.count() === 0;
+      if (isConsistent) this.currentBytes = storeBytes - this.sizeBytes;
+      break;
     }
     this.#isScanning = false;
   }

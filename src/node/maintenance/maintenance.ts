@@ -41,7 +41,7 @@ import { RoomCompactor } from './when-full.ts';
 const MISMATCH_GAP_MS = 10_000;
 
 /** The tasks that keep a temporary copy of the store on its disk. */
-const COPYING_TASKS: readonly TaskKind[] = ['backup', 'defragmentation', 'snapshot-receive'];
+const COPYING_TASKS: readonly TaskKind[] = ['defragmentation', 'snapshot-receive'];
 
 /** What maintenance needs from its member. */
 export type MemberMaintenanceOptions = {
@@ -104,9 +104,18 @@ export class MemberMaintenance {
         compact,
       });
     }
-    const isMakingRoom = (): boolean => this.roomCompactor?.mayFitInto(quotaBytes) ?? false;
-    this.#alarms = new Alarms({ ...options, quotaBytes, isMakingRoom });
-    this.fitness = new Fitness({ ...options, isCorrupt: () => this.#alarms.isCorrupt });
+    const mayFitInto = (sizeBytes: number): boolean =>
+      this.roomCompactor !== undefined && history.currentBytes <= sizeBytes;
+    this.#alarms = new Alarms({
+      ...options,
+      quotaBytes,
+      isMakingRoom: () => mayFitInto(quotaBytes),
+    });
+    this.fitness = new Fitness({
+      ...options,
+      isCorrupt: () => this.#alarms.isCorrupt,
+      isMakingRoom: () => mayFitInto(this.room.limitBytes),
+    });
     this.#scrub = new Scrub({ ...options, scrubMs });
     this.#quotaCounter = new QuotaCounter(options);
     this.#quotaLog = new QuotaLog(options);

@@ -42,7 +42,10 @@ export type RoomCompactorOptions = {
   readonly log: Log;
   readonly transport: Pick<Transport, 'report' | 'versionOf'>;
   readonly room: Pick<StoreRoom, 'usedBytes' | 'limitBytes' | 'share'>;
-  readonly history: Pick<HistoryMeter, 'sizeBytes' | 'isComplete' | 'revisionFreeing'>;
+  readonly history: Pick<
+    HistoryMeter,
+    'sizeBytes' | 'currentBytes' | 'isComplete' | 'revisionFreeing'
+  >;
   readonly quotaBytes: number;
   /** Returns whether this member's disk, or those of a majority, have only their reserve left. */
   readonly lacksDiskSpace: () => boolean;
@@ -62,17 +65,11 @@ export class RoomCompactor {
     this.#options = options;
   }
 
-  /** Returns false once it is known that the store would exceed a size even without history. */
-  mayFitInto(sizeBytes: number): boolean {
-    const { room, history } = this.#options;
-    return !history.isComplete || room.usedBytes - history.sizeBytes <= sizeBytes;
-  }
-
   /** Asks for the next step, if one is needed. */
   tick(): void {
-    const { raft, store, clock, transport, room, quotaBytes } = this.#options;
+    const { raft, store, clock, transport, room, history, quotaBytes } = this.#options;
     if (room.share < ROOM_COMPACT_SHARE) return;
-    if (room.limitBytes < quotaBytes && !this.mayFitInto(room.limitBytes)) return;
+    if (room.limitBytes < quotaBytes && history.currentBytes > room.limitBytes) return;
     if (store.durableCompacted() < store.compactRevision()) {
       if (room.share >= ROOM_URGENT_SHARE) store.hurryCompaction();
       return;

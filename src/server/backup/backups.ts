@@ -69,6 +69,8 @@ export class Backups {
   #timelinesError = '';
   #failureCount = 0;
   #restartMs = 0;
+  /** When the thread began its last snapshot, which stays on the disk until it is uploaded. */
+  #spooledMs = Number.NEGATIVE_INFINITY;
   #loggedMs: number | undefined;
 
   constructor(config: BackupConfig, dataDir: string, log: Log, clock: Clock = createSystemClock()) {
@@ -109,6 +111,9 @@ export class Backups {
     if (this.#feed?.member !== member) this.#feed = new ChangeFeed(member);
     this.#feed.mark();
     this.#reportSaved(member);
+    const isSpooled = this.#spooledMs > (this.#progress?.snapshotMs ?? Number.NEGATIVE_INFINITY);
+    if (isSpooled && this.#thread !== undefined && member.isStoreOpen())
+      member.options.space.noteCopy();
     const isLeader = member.raft.role === Role.Leader && !member.isStopped;
     const thread = this.#thread;
     const isSameTerm = thread?.feed === this.#feed && thread.term === member.raft.term;
@@ -158,11 +163,14 @@ export class Backups {
     const { term } = feed.member.raft;
     const source = createNodeSource(feed, this.#clock);
     this.#progress = undefined;
+    this.#spooledMs = Number.NEGATIVE_INFINITY;
     this.#error = '';
     this.#retentionError = '';
     this.#timelinesError = '';
     this.#loggedMs = undefined;
     worker.on('message', (message: FromBackupThread) => {
+      if (message.kind === 'call' && message.method === 'openSnapshot')
+        this.#spooledMs = this.#clock.nowMs();
       if (message.kind === 'call') void serve(worker, source, message);
       else if (message.kind === 'progress') this.#progress = message.progress;
       else if (message.kind === 'error') this.#setError(message.task, message.error);

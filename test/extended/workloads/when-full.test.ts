@@ -115,7 +115,11 @@ for (const isDiskSmall of [false, true]) {
         await restart((leader + (round % 2)) % IDS.length);
       }
     };
-    await Promise.all([...Array.from({ length: WRITERS }, write), kill(), watching]);
+    await Promise.all([...Array.from({ length: WRITERS }, write), kill(), watching]).catch(
+      ({ message }) => {
+        throw new Error(`${message}, after ${count} writes:\n${log().slice(-5_000)}`);
+      },
+    );
 
     t.strictSame([seenCount, seenRevision], [WRITE_COUNT, lastRevision], 'the watch saw it all');
     t.match(log(), 'discarding history');

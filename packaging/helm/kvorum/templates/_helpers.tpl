@@ -133,8 +133,8 @@ to be new gets compact. A tool that only renders the chart cannot know that.
 {{- end }}
 {{- else }}
 {{- $hasData := lookup "v1" "PersistentVolumeClaim" .Release.Namespace (printf "data-%s-0" $name) }}
-{{- /* Only a real cluster lists the kinds of its API versions. */}}
-{{- $isLive := and (.Capabilities.APIVersions.Has "apps/v1/StatefulSet") (not .Values.gitOps) }}
+{{- /* Every namespace has this ConfigMap, so the lookup is empty only without a cluster to ask. */}}
+{{- $isLive := and (lookup "v1" "ConfigMap" .Release.Namespace "kube-root-ca.crt") (not .Values.gitOps) }}
 {{- if and $isLive (not $hasData) }}compact{{ end }}
 {{- end }}
 {{- end -}}

@@ -8,6 +8,8 @@ upgraded restarts with the settings of its own revision. `extraEnv` overrides th
 {{- if and .isCheck (not .Values.auth.existingSecret) }}
 {{- $settings = omit $settings "root-password-file" }}
 {{- end }}
+{{- /* The default needs no variable, which the previous release would refuse. */}}
+{{- if eq (get $settings "when-full") "reject" }}{{ $settings = omit $settings "when-full" }}{{ end }}
 {{- $overridden := list }}
 {{- range .Values.extraEnv }}{{ $overridden = append $overridden .name }}{{ end -}}
 - name: POD_NAME

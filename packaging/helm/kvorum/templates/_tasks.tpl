@@ -12,7 +12,7 @@ volumes:
   - name: wal
     emptyDir: {}
   {{- end }}
-  {{- include "kvorum.volumes" (set (pick . "Values" "Release" "Chart" "Capabilities") "isCheck" true) | nindent 2 }}
+  {{- include "kvorum.volumes" (set (pick . "Values" "Release" "Chart") "isCheck" true) | nindent 2 }}
 {{- end -}}
 
 {{/* What the containers of such a pod have in common. */}}

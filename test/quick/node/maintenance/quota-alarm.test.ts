@@ -4,7 +4,8 @@ import t from 'tap';
 import { AlarmKind } from '../../../../include/kvstore.ts';
 import { NO_LOG } from '../../../../include/log.ts';
 import { DEADLINE_CHECK_MS, NO_NODE, Role } from '../../../../include/node.ts';
-import { Alarms, OVER_QUOTA_MS_MAX } from '../../../../src/node/maintenance/alarms.ts';
+import { MAKING_ROOM_MS_MAX } from '../../../../include/room.ts';
+import { Alarms } from '../../../../src/node/maintenance/alarms.ts';
 
 const QUOTA_BYTES = 100;
 
@@ -75,7 +76,7 @@ t.test('a compaction that is making room delays the alarm, but not for ever', as
   const { state, look } = start(true);
   state.alarms = [];
   look();
-  look(OVER_QUOTA_MS_MAX - DEADLINE_CHECK_MS);
+  look(MAKING_ROOM_MS_MAX - DEADLINE_CHECK_MS);
   t.equal(state.proposals, 0);
   look();
   t.equal(state.proposals, 1);
