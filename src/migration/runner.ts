@@ -138,7 +138,8 @@ export async function follow(
 ): Promise<Outcome> {
   const { isFromEtcd } = clusters;
   const { client } = clusters.kvorum;
-  finish.addEventListener('abort', () => task.hurry());
+  if (finish.aborted) task.hurry();
+  else finish.addEventListener('abort', () => task.hurry());
   const claim = isFromEtcd
     ? await task
         .retry('the destination', () => claimCopy(client, CopyAction.Claim))

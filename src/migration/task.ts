@@ -4,7 +4,7 @@ import type { Clock } from '../base/clock.ts';
 import { isUnavailable, retryTransient } from '../client/operations/retry-transient.ts';
 import { MigrationError } from './errors.ts';
 
-/** Milliseconds for which a brief task waits for a cluster: enough for an election. */
+/** Milliseconds for which a brief task retries after the first failure: enough for an election. */
 const PATIENCE_MS = 15_000;
 
 /** The name of a cluster in messages. */
@@ -44,10 +44,11 @@ export class Task {
 
   /** Runs `attempt` until it succeeds or fails for good. */
   retry<T>(serverName: ClusterName, attempt: () => Promise<T>): Promise<T> {
-    const untilMs = this.clock.nowMs() + PATIENCE_MS;
+    let untilMs: number | undefined;
     const onWarning = (text: string): void => this.log(text);
     return retryTransient({ serverName, signal: this.signal, onWarning }, () =>
       attempt().catch((error: unknown) => {
+        untilMs ??= this.clock.nowMs() + PATIENCE_MS;
         if (!isUnavailable(error) || this.#isPatient || this.clock.nowMs() < untilMs) throw error;
         throw new MigrationError(`${serverName} is unavailable: ${error.message}`, {
           cause: error,
