@@ -172,8 +172,9 @@ async function runLine(
     throw word === 'help' ? new HelpRequest(rest) : unknownCommand(word);
   }
   if ('subcommands' in command) rejectSubcommand(argv, command);
-  if (!context.isEtcdctl && !command.isOffline)
-    checkClientVariables(context.terminal.environment, line);
+  const onlyFlags = command.isOffline ? Object.keys(command.flags ?? {}) : undefined;
+  if (!context.isEtcdctl)
+    checkClientVariables(context.terminal.environment, line, 'KVORUM', onlyFlags);
   if ('run' in command) await command.run(argv, withFormat(context, command, argv), loadTable);
 }
 

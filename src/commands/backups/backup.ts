@@ -91,6 +91,7 @@ export const command: Command = defineCommand({
   subcommands: {
     list: {
       summary: 'print the revisions and times that a backup target can restore',
+      isOffline: true,
       ...WITH_TARGET,
       flags: BACKUP_LIST_FLAGS,
       examples: ['kvorum backup list s3://backups/prod'],
@@ -99,6 +100,7 @@ export const command: Command = defineCommand({
     },
     verify: {
       summary: 'read every file in a backup target, and report missing or corrupt ones',
+      isOffline: true,
       ...WITH_TARGET,
       flags: BACKUP_VERIFY_FLAGS,
       json: 'messages',
@@ -124,6 +126,7 @@ export const command: Command = defineCommand({
     },
     restore: {
       summary: 'restore a backup into the data directory of a member of a new cluster',
+      isOffline: true,
       ...WITH_TARGET,
       flags: BACKUP_RESTORE_FLAGS,
       json: 'messages',

@@ -146,6 +146,7 @@ const snapshotStatusCommand = defineCommand({
 
 const restoreCommand = defineCommand({
   summary: 'restore a snapshot into the data directory of a member of a new cluster',
+  isOffline: true,
   usage: [
     '<file> --id N --conf FILE --data-dir DIR [flags]',
     '<file> --name NAME --initial-cluster NAME=URL,… --data-dir DIR [flags]',

@@ -49,7 +49,7 @@ export type Description<F extends Flags = Flags> = {
    * own. Default: the parent's.
    */
   readonly json?: 'messages' | undefined;
-  /** True if it uses no cluster and no data directory, so misspelt variables cannot mislead it. */
+  /** True if it never connects, so only a misspelt variable of its own flags can mislead it. */
   readonly isOffline?: boolean | undefined;
   /** True if the command cannot run inside `kvorum shell`. */
   readonly isStandalone?: boolean;

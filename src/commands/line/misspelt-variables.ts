@@ -22,12 +22,14 @@ export const CLIENT_VARIABLES: readonly string[] = [
  * Checks the variables of a command line. A misspelling passes if its setting is given too, because
  * it may be a script's own variable, or the name that etcdctl v2 reads.
  *
+ * @param onlyFlags if given, only the variables of these flags matter to the command
  * @throws CommandError
  */
 export function checkClientVariables(
   environment: Environment,
   words: readonly string[],
   prefix: 'KVORUM' | 'ETCDCTL' = 'KVORUM',
+  onlyFlags?: readonly string[],
 ): void {
   const names =
     prefix === 'KVORUM' ? CLIENT_VARIABLES : Object.keys(GLOBAL_FLAGS).map(environmentName);
@@ -36,6 +38,7 @@ export function checkClientVariables(
     .filter((word) => word.startsWith('--'))
     .map((word) => withPrefix(environmentName(word.slice(2).split('=')[0]!)));
   for (const [name, meant] of misspeltVariables(environment, names.map(withPrefix))) {
+    if (onlyFlags && !onlyFlags.map(environmentName).includes(meant)) continue;
     if (!environment[meant] && !flagged.includes(meant)) throw unknownVariables([[name, meant]]);
   }
 }

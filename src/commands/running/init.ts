@@ -31,6 +31,7 @@ ${DEV_NODES_CONF.replaceAll('\n', ' when-full=compact\n')}`;
 
 export const command: Command = defineCommand({
   summary: 'write a commented nodes.conf for three nodes',
+  isOffline: true,
   usage: '[flags]',
   flags: {
     conf: { ...TAKES.file, describe: 'file to create', defaultDescription: NODES_CONF_DEFAULT },

@@ -70,8 +70,27 @@ t.test('a command that needs no cluster ignores misspelled variables', async (t)
   const environment = { KVORUM_CERTS: 'x' };
   for (const line of ['version', 'completion bash'])
     t.match(await runCommand(line.split(' '), { environment }), { exitCode: 0 }, line);
-  for (const line of ['snapshot status /missing', 'cert show /missing'])
-    t.match(await runCommand(line.split(' '), { environment }), { err: '/missing' }, line);
+  for (const line of [
+    'snapshot status',
+    'snapshot restore --id 0 --conf /dev/null/missing',
+    'backup list',
+    'backup verify',
+    'backup restore --id 0 --conf /dev/null/missing',
+    'cert show',
+    'init --conf',
+  ]) {
+    const { err } = await runCommand([...line.split(' '), '/dev/null/missing'], { environment });
+    t.match(err, '/dev/null/missing', line);
+  }
+});
+
+t.test('such a command still rejects a misspelling of its own setting', async (t) => {
+  for (const line of ['snapshot restore /missing', 'backup restore /missing']) {
+    for (const name of ['KVORUM_DATADIR', 'KVORUM_CONFF']) {
+      const { err } = await runCommand(line.split(' '), { environment: { [name]: 'x' } });
+      t.match(err, `unknown environment variable ${name} `, line);
+    }
+  }
 });
 
 t.test('kvorum etcd rejects a misspelled data directory or protection', async (t) => {
