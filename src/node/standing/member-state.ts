@@ -22,7 +22,10 @@ export type MemberFacts = {
   readonly hasConflict: boolean;
   /** The server has yet to enable authentication. Implies that it does not know its users. */
   readonly awaitsRoot: boolean;
-  /** Its store can decide what a caller may do. It may still be behind. */
+  /**
+   * Its store can decide what a caller may do. It may still be behind. If false, one of isBehind,
+   * awaitsRoot and hasConflict is true. Only their states keep a starting member from stale reads.
+   */
   readonly knowsUsers: boolean;
   /** Its store may lack writes that it has served, or a change of members. */
   readonly isBehind: boolean;

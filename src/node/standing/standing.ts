@@ -10,7 +10,9 @@
  * A restarted member has caught up once it has applied a read index (Raft thesis 6.4). After a
  * clean stop its store has all that it ever served, so it also serves while no leader answers.
  *
- * Invariant: a member with a conflict is out of Raft, in this run and after every restart.
+ * Invariants:
+ * - A member with a conflict is out of Raft, in this run and after every restart.
+ * - A member that does not know its users is behind, awaits root or has a conflict.
  */
 
 import type { Store } from '../../../include/kvstore.ts';
