@@ -25,7 +25,7 @@ export const ROOM_WARNING_SHARES: Readonly<Record<WhenFull, number>> = {
   compact: ROOM_URGENT_SHARE,
 };
 
-/** Milliseconds for which no write fails for lack of space while `compact` may be making room. */
+/** Milliseconds without progress after which `compact` no longer keeps writes from failing. */
 export const MAKING_ROOM_MS_MAX = 30_000;
 
 /** The gauges from which a client rebuilds a RoomWarning. */

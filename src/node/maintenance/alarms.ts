@@ -16,7 +16,6 @@ import {
 } from '../../../include/kvstore.ts';
 import type { Log, LogFields } from '../../../include/log.ts';
 import { DEADLINE_CHECK_MS, type LogIndex, NO_NODE, Role } from '../../../include/node.ts';
-import { MAKING_ROOM_MS_MAX } from '../../../include/room.ts';
 import { FrameType } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
@@ -54,7 +53,6 @@ export class Alarms {
   #withinIndex: LogIndex = -1;
   /** The applied index at which the store was first found over its quota, or -1. */
   #overIndex: LogIndex = -1;
-  #overSinceMs = 0;
   #raisedMs = Number.NEGATIVE_INFINITY;
   #corruptionRaisedMs = Number.NEGATIVE_INFINITY;
   /** The corruption that was last logged. */
@@ -113,9 +111,9 @@ export class Alarms {
       return;
     }
     // Removed data counts until it is flushed, so wait for that before raising the alarm again.
-    if (this.#overIndex < 0) [this.#overIndex, this.#overSinceMs] = [index, nowMs];
+    if (this.#overIndex < 0) this.#overIndex = index;
     if (store.durableApplied() < this.#overIndex) return;
-    if (nowMs - this.#overSinceMs < MAKING_ROOM_MS_MAX && isMakingRoom()) return;
+    if (isMakingRoom()) return;
     if (nowMs - this.#raisedMs < RAISE_RETRY_MS) return;
     this.#raisedMs = nowMs;
     this.raise(alarm);

@@ -21,7 +21,12 @@ const PAUSE_FACTOR = 3;
 export type HistoryMeterOptions = PassHost & {
   readonly store: Pick<
     Store,
-    'deletions' | 'scanHistory' | 'revision' | 'compactRevision' | 'durableCompacted' | 'isHalted'
+    | 'deletions'
+    | 'scanHistory'
+    | 'revision'
+    | 'compactedPhysically'
+    | 'durableCompacted'
+    | 'isHalted'
   >;
   readonly throttle: Pick<Throttle, 'after'>;
   readonly onFatal: (cause: unknown) => void;
@@ -78,7 +83,8 @@ export class HistoryMeter {
   async #scan(storeBytes: number): Promise<void> {
     const { store, throttle } = this.#options;
     const markBytes = storeBytes / MARKS_PER_STORE;
-    const compacted = store.durableCompacted();
+    const baseBytes = this.#marks[0]!.totalBytes;
+    const knownRevision = Math.max(this.#scannedRevision, store.durableCompacted());
     const revisionMax = store.revision();
     const bytesMax = Math.min(markBytes, COMPACT_STEP_BYTES_MAX);
     const runner = new PassRunner(this.#options, {
@@ -97,9 +103,9 @@ export class HistoryMeter {
       this.#scannedRevision = Math.max(this.#scannedRevision, step.revision);
       if (!step.isAtEnd) continue;
       this.isComplete = true;
-      // A size and a history of different moments would make writes look like current values.
-      const isConsistent = store.compactRevision() === compacted && store.deletions.count() === 0;
-      if (isConsistent) this.currentBytes = storeBytes - this.sizeBytes;
+      // The size at the start includes whatever a sweep or a deletion has kept from this scan.
+      const isWhole = store.compactedPhysically() <= knownRevision && store.deletions.count() === 0;
+      if (isWhole) this.currentBytes = storeBytes - (this.#marks.at(-1)!.totalBytes - baseBytes);
       break;
     }
     this.#isScanning = false;

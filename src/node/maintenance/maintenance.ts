@@ -105,7 +105,7 @@ export class MemberMaintenance {
       });
     }
     const mayFitInto = (sizeBytes: number): boolean =>
-      this.roomCompactor !== undefined && history.currentBytes <= sizeBytes;
+      this.roomCompactor?.isMakingRoom(sizeBytes) ?? false;
     this.#alarms = new Alarms({
       ...options,
       quotaBytes,

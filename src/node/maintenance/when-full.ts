@@ -16,6 +16,7 @@ import type { Store } from '../../../include/kvstore.ts';
 import type { Log } from '../../../include/log.ts';
 import { NO_NODE, type NodeId, Role } from '../../../include/node.ts';
 import {
+  MAKING_ROOM_MS_MAX,
   ROOM_COMPACT_SHARE,
   ROOM_MEASURED_SHARE,
   ROOM_URGENT_SHARE,
@@ -58,6 +59,8 @@ export class RoomCompactor {
   /** The last revision that this leader's continuous backup is known to hold, if it has one. */
   savedRevision: number = Number.POSITIVE_INFINITY;
   readonly #options: RoomCompactorOptions;
+  /** When the store last had room, or a compaction last freed some. */
+  #progress = { atMs: Number.NaN, compacted: Number.NaN };
   #askedMs = Number.NEGATIVE_INFINITY;
   #proposedMs = Number.NEGATIVE_INFINITY;
 
@@ -65,12 +68,23 @@ export class RoomCompactor {
     this.#options = options;
   }
 
+  /** Returns whether the history still shrinks, and the store may then fit into a size. */
+  isMakingRoom(sizeBytes: number): boolean {
+    const { clock, history } = this.#options;
+    const isStuck = clock.nowMs() - this.#progress.atMs >= MAKING_ROOM_MS_MAX;
+    return !isStuck && history.currentBytes <= sizeBytes;
+  }
+
   /** Asks for the next step, if one is needed. */
   tick(): void {
     const { raft, store, clock, transport, room, history, quotaBytes } = this.#options;
-    if (room.share < ROOM_COMPACT_SHARE) return;
+    const [hasRoom, compacted] = [room.share < ROOM_COMPACT_SHARE, store.durableCompacted()];
+    if (hasRoom || compacted !== this.#progress.compacted) {
+      this.#progress = { atMs: clock.nowMs(), compacted };
+    }
+    if (hasRoom) return;
     if (room.limitBytes < quotaBytes && history.currentBytes > room.limitBytes) return;
-    if (store.durableCompacted() < store.compactRevision()) {
+    if (compacted < store.compactRevision()) {
       if (room.share >= ROOM_URGENT_SHARE) store.hurryCompaction();
       return;
     }

@@ -6,11 +6,12 @@ import { NO_LOG } from '../../../../include/log.ts';
 import { DEADLINE_CHECK_MS, NO_NODE, Role } from '../../../../include/node.ts';
 import { MAKING_ROOM_MS_MAX } from '../../../../include/room.ts';
 import { Alarms } from '../../../../src/node/maintenance/alarms.ts';
+import { RoomCompactor } from '../../../../src/node/maintenance/when-full.ts';
 
 const QUOTA_BYTES = 100;
 
 /** Creates the alarms of a leader whose store is described by `state`. */
-function start(isMakingRoom = false) {
+function start(isMakingRoom = () => false) {
   const raised = [{ nodeId: 0, kind: AlarmKind.NoSpace }];
   const state = { applied: 7, durable: 7, inUseBytes: 200, alarms: raised, proposals: 0 };
   let nowMs = 0;
@@ -41,10 +42,10 @@ function start(isMakingRoom = false) {
     } as never,
     transport: { report: () => {}, peers: () => [] } as never,
     quotaBytes: QUOTA_BYTES,
-    isMakingRoom: () => isMakingRoom,
+    isMakingRoom,
   });
-  const look = (afterMs = 3 * DEADLINE_CHECK_MS): void => {
-    nowMs += afterMs;
+  const look = (): void => {
+    nowMs += 3 * DEADLINE_CHECK_MS;
     alarms.tick();
   };
   return { state, look };
@@ -72,12 +73,22 @@ t.test('a store above its quota raises the alarm once it has flushed', async (t)
   t.equal(state.proposals, 1, 'later unflushed writes do not delay the alarm');
 });
 
-t.test('a compaction that is making room delays the alarm, but not for ever', async (t) => {
-  const { state, look } = start(true);
+t.test('a compaction delays the alarm only for as long as it makes progress', async (t) => {
+  let [nowMs, compacted] = [0, 1];
+  const compactor = new RoomCompactor({
+    store: { durableCompacted: () => compacted, compactRevision: () => 9, hurryCompaction() {} },
+    clock: { nowMs: () => nowMs },
+    room: { usedBytes: 200, limitBytes: QUOTA_BYTES, share: 2 },
+    history: { currentBytes: 50 },
+    quotaBytes: QUOTA_BYTES,
+  });
+  const { state, look } = start(() => compactor.isMakingRoom(QUOTA_BYTES));
   state.alarms = [];
-  look();
-  look(MAKING_ROOM_MS_MAX - DEADLINE_CHECK_MS);
-  t.equal(state.proposals, 0);
-  look();
+  for (compacted of [1, 2, 3, 3]) {
+    t.equal(state.proposals, 0);
+    nowMs += MAKING_ROOM_MS_MAX;
+    compactor.tick();
+    look();
+  }
   t.equal(state.proposals, 1);
 });
