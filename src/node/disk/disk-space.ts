@@ -28,6 +28,9 @@ const MIB = 1024 * 1024;
 /** The margin is an eighth of the disk, up to this. It absorbs writes between two measurements. */
 const MARGIN_BYTES_MAX = 64 * MIB;
 
+/** Margins of spare space below which space is tight. */
+const TIGHT_MARGINS = 4;
+
 /** A flush is bounded, so the space that a cleanup needs stops growing with the store. */
 const CLEANUP_BYTES_MAX = 1024 * MIB;
 
@@ -87,6 +90,8 @@ export class DiskSpace {
   sample: SpaceSample | undefined;
   /** The bytes in use at which the disk would be low, as last measured. */
   storeBytesMax: number = Number.POSITIVE_INFINITY;
+  /** The same, if a copy of the store must also fit before space is tight. */
+  copiedStoreBytesMax: number = Number.POSITIVE_INFINITY;
   readonly #options: DiskSpaceOptions;
   #isLow = false;
   /** When a measurement first found the disk low; undefined while it is not. */
@@ -216,6 +221,7 @@ export class DiskSpace {
       // Without a measurement, only a write that fails shows that the disk is full.
       this.#isLow = false;
       this.storeBytesMax = Number.POSITIVE_INFINITY;
+      this.copiedStoreBytesMax = Number.POSITIVE_INFINITY;
       this.#headroomBytes = Number.POSITIVE_INFINITY;
       this.#walHeadroomBytes = Number.POSITIVE_INFINITY;
       return;
@@ -224,10 +230,9 @@ export class DiskSpace {
     const spareBytes = spareBytesOf(sample, demand);
     const hysteresisBytes = this.#isLow ? marginOf(sample) / 16 : 0;
     this.#headroomBytes = spareBytes - thresholdOf(sample, demand);
-    this.storeBytesMax = storeBytesMaxOf(this.#withoutCopy(sample), {
-      ...demand,
-      unflushedBytes: 0,
-    });
+    const [disk, flushed] = [this.#withoutCopy(sample), { ...demand, unflushedBytes: 0 }];
+    this.storeBytesMax = storeBytesMaxOf(disk, flushed, thresholdOf);
+    this.copiedStoreBytesMax = storeBytesMaxOf(disk, flushed, copyThresholdOf);
     this.#walHeadroomBytes = wal ? wal.freeBytes - marginOf(wal) : Number.POSITIVE_INFINITY;
     const isWalLow = wal && this.#walLeftBytes() < (this.#isLow ? marginOf(wal) / 16 : 0);
     this.#isLow = isWalLow || this.#headroomBytes - this.#reservedBytes < hysteresisBytes;
@@ -284,21 +289,25 @@ function thresholdOf(disk: FreeSpace, { sizeBytes, inUseBytes }: Demand): number
   return (marginOf(disk) * (1 + 3 * inUseShare)) / 4;
 }
 
-/** Bisects for the largest store, with records like today's, that leaves the reserve free. */
-function storeBytesMaxOf(disk: SpaceSample, now: Demand): number {
+function copyThresholdOf(disk: FreeSpace, { inUseBytes }: Demand): number {
+  return TIGHT_MARGINS * marginOf(disk) + inUseBytes;
+}
+
+/** Bisects for the largest store, with records like today's, that leaves enough spare space. */
+function storeBytesMaxOf(disk: SpaceSample, now: Demand, neededOf: typeof thresholdOf): number {
   const recordsPerByte = now.recordCount / Math.max(1, now.inUseBytes);
   let [low, high] = [0, disk.totalBytes];
   while (high - low > 1) {
     const inUseBytes = Math.floor((low + high) / 2);
     const demand = { ...now, inUseBytes, recordCount: recordsPerByte * inUseBytes };
-    if (spareBytesOf(disk, demand) >= thresholdOf(disk, demand)) low = inUseBytes;
+    if (spareBytesOf(disk, demand) >= neededOf(disk, demand)) low = inUseBytes;
     else high = inUseBytes;
   }
   return low;
 }
 
 function logBytesMaxOf(disk: FreeSpace, spareBytes: number): number {
-  const isTight = spareBytes < 4 * marginOf(disk);
+  const isTight = spareBytes < TIGHT_MARGINS * marginOf(disk);
   return isTight ? Math.ceil(marginOf(disk) / 8) : Number.POSITIVE_INFINITY;
 }
 

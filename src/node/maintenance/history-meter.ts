@@ -46,6 +46,8 @@ export class HistoryMeter {
   readonly #marks: Mark[] = [{ revision: 0, totalBytes: 0 }];
   #cursor: Buffer = Buffer.alloc(0);
   #scannedRevision = 0;
+  /** The sweep has removed the history up to here before a scan could count it. */
+  #missedRevision = Number.NEGATIVE_INFINITY;
   #isScanning = false;
 
   constructor(options: HistoryMeterOptions) {
@@ -84,7 +86,7 @@ export class HistoryMeter {
     const { store, throttle } = this.#options;
     const markBytes = storeBytes / MARKS_PER_STORE;
     const baseBytes = this.#marks[0]!.totalBytes;
-    const knownRevision = Math.max(this.#scannedRevision, store.durableCompacted());
+    const compacted = store.durableCompacted();
     const revisionMax = store.revision();
     const bytesMax = Math.min(markBytes, COMPACT_STEP_BYTES_MAX);
     const runner = new PassRunner(this.#options, {
@@ -99,12 +101,14 @@ export class HistoryMeter {
       );
       if (typeof step !== 'object') break;
       this.#cursor = step.next;
+      const swept = store.compactedPhysically();
+      if (swept > this.#scannedRevision) this.#missedRevision = swept;
       if (step.sizeBytes > 0) this.#add(step, markBytes);
       this.#scannedRevision = Math.max(this.#scannedRevision, step.revision);
       if (!step.isAtEnd) continue;
       this.isComplete = true;
       // The size at the start includes whatever a sweep or a deletion has kept from this scan.
-      const isWhole = store.compactedPhysically() <= knownRevision && store.deletions.count() === 0;
+      const isWhole = this.#missedRevision <= compacted && store.deletions.count() === 0;
       if (isWhole) this.currentBytes = storeBytes - (this.#marks.at(-1)!.totalBytes - baseBytes);
       break;
     }

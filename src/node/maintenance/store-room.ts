@@ -42,9 +42,12 @@ export type StoreRoomOptions = {
   readonly store: Pick<Store, 'size' | 'durableApplied' | 'durableCompacted' | 'alarms'>;
   readonly clock: Pick<Clock, 'nowMs'>;
   readonly log: Log;
-  readonly space: Pick<DiskSpace, 'storeBytesMax'>;
+  readonly space: Pick<DiskSpace, 'storeBytesMax' | 'copiedStoreBytesMax'>;
   readonly maintenance: Pick<MaintenanceSettings, 'quotaBytes' | 'whenFull'>;
-  readonly history: Pick<HistoryMeter, 'sizeBytes' | 'isComplete' | 'update' | 'rest'>;
+  readonly history: Pick<
+    HistoryMeter,
+    'sizeBytes' | 'currentBytes' | 'isComplete' | 'update' | 'rest'
+  >;
 };
 
 type Sample = { readonly atMs: number; readonly usedBytes: number };
@@ -53,6 +56,8 @@ type Sample = { readonly atMs: number; readonly usedBytes: number };
 export class StoreRoom {
   /** The bytes in use, as last measured. */
   usedBytes = 0;
+  /** History must leave room for a backup's snapshot, or it would prevent one for good. */
+  keepsRoomForCopy = false;
   readonly #options: StoreRoomOptions;
   #measured = { atMs: Number.NEGATIVE_INFINITY, flushed: 0 };
   /** The starts of the last two periods of growth, oldest first. */
@@ -67,8 +72,17 @@ export class StoreRoom {
 
   /** The lower of the quota and what the disk can hold. */
   get limitBytes(): number {
-    const { maintenance, space } = this.#options;
+    const { maintenance, space, history } = this.#options;
+    const wantedBytes = this.#wantedBytes;
+    // Discarding history cannot make room for a copy of current values that are too large for one.
+    if (history.currentBytes <= ROOM_MEASURED_SHARE * wantedBytes) return wantedBytes;
     return Math.min(maintenance.quotaBytes, space.storeBytesMax);
+  }
+
+  get #wantedBytes(): number {
+    const { maintenance, space } = this.#options;
+    const diskBytes = this.keepsRoomForCopy ? space.copiedStoreBytesMax : space.storeBytesMax;
+    return Math.min(maintenance.quotaBytes, diskBytes);
   }
 
   /** The part of the limit that is in use. */
@@ -91,7 +105,7 @@ export class StoreRoom {
     const { clock, history } = this.#options;
     const nowMs = clock.nowMs();
     this.#measure(nowMs);
-    if (this.share >= ROOM_MEASURED_SHARE) history.update(this.usedBytes);
+    if (this.usedBytes >= ROOM_MEASURED_SHARE * this.#wantedBytes) history.update(this.usedBytes);
     else history.rest();
     this.#warn(nowMs);
     this.#logRejections(nowMs);

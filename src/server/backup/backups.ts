@@ -129,10 +129,12 @@ export class Backups {
     if (isLeader) this.#logError();
   }
 
-  /** Keeps `--when-full=compact` from discarding history that the backup does not have yet. */
+  /** Makes `--when-full=compact` keep what the backup lacks, and room for a snapshot. */
   #reportSaved({ background }: Node['member']): void {
-    const { roomCompactor } = background.maintenance;
-    if (roomCompactor !== undefined) roomCompactor.savedRevision = this.#progress?.revision ?? 0;
+    const { room, roomCompactor } = background.maintenance;
+    if (roomCompactor === undefined) return;
+    roomCompactor.savedRevision = this.#progress?.revision ?? 0;
+    room.keepsRoomForCopy = true;
   }
 
   /** The thread cannot report a target that hangs, so lateness is judged here. */

@@ -1,12 +1,14 @@
 /**
- * The deployed cluster with `--when-full=compact` takes twenty times its quota, and twice the size
- * of a small disk, while members are killed.
+ * The deployed cluster with `--when-full=compact` takes twenty times its quota, and more than
+ * the size of a small disk, while members are killed.
  */
 
-import { statSync } from 'node:fs';
+import { mkdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { UNFLUSHED_BYTES_MAX } from '../../../include/kvstore.ts';
 import { createClient } from '../../../src/client/create-client.ts';
+import { FLUSH_FACTOR } from '../../../src/node/disk/disk-space.ts';
 import { Cleanup } from '../../support/chaos/cleanup.ts';
 import { SmallDisk } from '../../support/chaos/small-disk.ts';
 import { Child } from '../../support/child.ts';
@@ -29,7 +31,7 @@ const WRITE_COUNT = Math.ceil((20 * QUOTA_BYTES) / VALUE.length);
 const WRITERS = 16;
 const KILLS = 4;
 
-const DISK_MIB = 190;
+const DISK_MIB = 380;
 
 async function startCluster(t, isDiskSmall) {
   const ports = await freePorts(2 * IDS.length);
@@ -41,9 +43,11 @@ async function startCluster(t, isDiskSmall) {
   }));
   const deployment = await Deployment.create(directory, places);
   const cleanup = new Cleanup();
-  const homes = IDS.map((id) => join(directory, `node-${id}`)).map((path) =>
-    isDiskSmall ? new SmallDisk(path, DISK_MIB, cleanup).path : path,
-  );
+  const homes = IDS.map((id) => join(directory, `node-${id}`));
+  for (const home of isDiskSmall ? homes : []) {
+    mkdirSync(home);
+    new SmallDisk(dataDirIn(home), DISK_MIB, cleanup);
+  }
   // The files of a tmpfs count as the memory of their writer.
   const memoryMib = 512 + (isDiskSmall ? DISK_MIB : 0);
   const cgroups = places.map(({ native }) =>
@@ -72,7 +76,7 @@ async function startCluster(t, isDiskSmall) {
 }
 
 for (const isDiskSmall of [false, true]) {
-  const name = `a store takes ${isDiskSmall ? 'twice its disk' : 'twenty times its quota'}`;
+  const name = `a store takes ${isDiskSmall ? 'more than its disk' : 'twenty times its quota'}`;
   t.test(name, { timeout: 900_000 }, async (t) => {
     const { deployment, homes, restart, log } = await startCluster(t, isDiskSmall);
     const endpoints = deployment.endpoints('native');
@@ -124,12 +128,12 @@ for (const isDiskSmall of [false, true]) {
     t.strictSame([seenCount, seenRevision], [WRITE_COUNT, lastRevision], 'the watch saw it all');
     t.match(log(), 'discarding history');
     t.notMatch(log(), 'alarm raised');
-    // A flush allocates space in advance.
-    const boundBytes = isDiskSmall ? 0.8 * DISK_MIB * 2 ** 20 : 5 * QUOTA_BYTES;
+    // The file is extended in advance of a flush.
+    const boundBytes = 3 * QUOTA_BYTES + FLUSH_FACTOR * UNFLUSHED_BYTES_MAX;
     t.ok(fileBytesMax < boundBytes, `the largest file had ${fileBytesMax} bytes`);
     const drill = await runCommand([
       ...[`--endpoints=${endpoints}`, ...deployment.clientFlags('root')],
-      ...['backup', 'drill', deployment.backupTarget],
+      ...['backup', 'drill', deployment.backupTarget, '--timeout=2m'],
       `--backup-identity-file=${deployment.identityFile}`,
     ]);
     t.equal(drill.exitCode, 0, `the backup restores: ${drill.out}${drill.err}`);

@@ -106,6 +106,19 @@ t.test('a disk that other files have filled costs no history', async (t) => {
   t.strictSame(logged('discarding history'), []);
 });
 
+t.test("history leaves room for a backup's snapshot, if the current values allow it", async (t) => {
+  const { member, write } = await start(t, 'compact', 10 * QUOTA_BYTES);
+  const { store, options, background } = member();
+  const { room } = background.maintenance;
+  room.keepsRoomForCopy = true;
+  Object.defineProperty(options.space, 'copiedStoreBytesMax', { get: () => QUOTA_BYTES, set() {} });
+  await write(0.85);
+  await until(() => store.compactRevision() > 0);
+  t.equal(room.limitBytes, QUOTA_BYTES);
+  await write(0.9, (slot) => `key/${slot}`);
+  await until(() => room.limitBytes === 10 * QUOTA_BYTES);
+});
+
 t.test('a compacting store takes five times its quota, and a watch misses nothing', async (t) => {
   const { client, member, logged, write } = await start(t, 'compact');
   const watcher = client.watch('one');

@@ -124,6 +124,8 @@ t.test("a store's limit is the size at which its disk would be low", async (t) =
   await isLowWith({ free: 200, size: 10, inUse: 10, keys: 100_000 });
   const limit = space.storeBytesMax / MIB;
   t.equal(Math.round(limit), Math.round((210 - 64) / 6));
+  await isLowWith({ free: 600 });
+  t.equal(Math.round(space.copiedStoreBytesMax / MIB), Math.round((610 - 256 - 128) / 4));
   const grownTo = (size) => isLowWith({ free: 210 - size, size, inUse: size });
   t.notOk(await grownTo(limit - 1));
   t.ok(await grownTo(limit + 1));
