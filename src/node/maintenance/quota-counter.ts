@@ -47,9 +47,9 @@ export class QuotaCounter {
   /** Notices new quotas, and proposes the activations that are due. */
   tick(): void {
     const { raft, store, clock, proposer } = this.#options;
-    const ids = store.quotas.inactiveIds();
-    for (const id of this.#counts.keys()) if (!ids.includes(id)) this.#counts.delete(id);
-    if (ids.length === 0) return;
+    const ids = new Set(store.quotas.inactiveIds());
+    for (const id of this.#counts.keys()) if (!ids.has(id)) this.#counts.delete(id);
+    if (ids.size === 0) return;
     const nowMs = clock.nowMs();
     for (const id of ids) if (!this.#counts.has(id)) this.#counts.set(id, { beganMs: nowMs });
     if (!this.#isStepDue) this.#step();
