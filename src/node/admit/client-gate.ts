@@ -186,13 +186,16 @@ export class ClientGate {
     return typeof found !== 'number' && found.kvs.length > 0;
   }
 
-  /** A client without permission for a prefix must not use up the rate of those who have it. */
+  /**
+   * A request without permission counts for its user alone. It must not use up the rate of those
+   * who may use a prefix, nor escape its own limit by naming a protected key.
+   */
   #limitersOf({ principal }: Responder, { caller, request }: Arrival): readonly Limiter[] {
     const { store, isStoreOpen } = this.#member;
-    const limiters = this.#clients.limits.forRequest(caller, request);
-    if (limiters.every(({ user }) => user !== undefined)) return limiters;
-    if (!isStoreOpen() || authorize(store.auth, principal, request) === 0) return limiters;
-    return limiters.filter(({ user }) => user !== undefined);
+    const { limits } = this.#clients;
+    const [limiters, own] = [limits.forRequest(caller, request), limits.forUser(caller)];
+    if (limiters.length === own.length && limiters[0] === own[0]) return limiters;
+    return !isStoreOpen() || authorize(store.auth, principal, request) === 0 ? limiters : own;
   }
 
   #take(

@@ -55,7 +55,7 @@ export class Limiter {
   readonly #half: Balance = { real: 0, expected: 0 };
   /** Like `#whole.real`, but with the debt beyond DEBT_SECONDS_MAX. */
   #unforgivenBytes = 0;
-  /** The size of the largest response, by `rangeIdOf`. */
+  /** The size of the response to expect, by `rangeIdOf`. */
   readonly #largeRanges: Map<number, number> = new Map();
   /** The average of the responses for all other ranges. */
   #responseCount = 0;
@@ -79,7 +79,7 @@ export class Limiter {
 
   /** Returns whether a request is large, or names a range whose response was. */
   isLarge({ request, sizeBytes }: SizedRequest): boolean {
-    return this.#isLargeSize(sizeBytes) || this.#largestResponseBytes(request) !== undefined;
+    return this.#isLargeSize(sizeBytes) || this.#expectedBytesOf(request) !== undefined;
   }
 
   /** Returns the level that a request would exceed now. */
@@ -93,7 +93,7 @@ export class Limiter {
   chargeRequest(sized: SizedRequest): void {
     const { request, sizeBytes } = sized;
     const expectedBytes =
-      this.#largestResponseBytes(request) ?? this.#responseBytes / (this.#responseCount || 1);
+      this.#expectedBytesOf(request) ?? this.#responseBytes / (this.#responseCount || 1);
     this.#requests -= 1;
     if (this.#isLargeSize(sizeBytes) && this.#largeRanges.size < LARGE_RANGES_MAX)
       this.#remember(request, 0);
@@ -102,7 +102,7 @@ export class Limiter {
 
   chargeResponse(request: OwnRequest, sizeBytes: number): void {
     const isRemembered =
-      this.#largestResponseBytes(request) !== undefined ||
+      this.#expectedBytesOf(request) !== undefined ||
       (this.#isLargeSize(sizeBytes) && this.#largeRanges.size < LARGE_RANGES_MAX);
     this.#charge(sizeBytes, 0, !isRemembered && this.#largeRanges.size > 0);
     if (isRemembered) {
@@ -116,10 +116,13 @@ export class Limiter {
     this.#responseCount /= 2;
   }
 
-  /** A short last page must not lower what the next list of that range is expected to cost. */
+  /**
+   * A short last page must not let all waiting lists start at once, and one large response must not
+   * be expected of a range's small reads for ever. So each response halves the expectation at most.
+   */
   #remember(request: OwnRequest, responseBytes: number): void {
-    const largestBytes = Math.max(responseBytes, this.#largestResponseBytes(request) ?? 0);
-    this.#largeRanges.set(rangeIdOf(request), largestBytes);
+    const formerBytes = this.#expectedBytesOf(request) ?? 0;
+    this.#largeRanges.set(rangeIdOf(request), Math.max(responseBytes, formerBytes / 2));
   }
 
   #isLargeSize(sizeBytes: number): boolean {
@@ -130,7 +133,7 @@ export class Limiter {
     );
   }
 
-  #largestResponseBytes(request: OwnRequest): number | undefined {
+  #expectedBytesOf(request: OwnRequest): number | undefined {
     return this.#largeRanges.size > 0 ? this.#largeRanges.get(rangeIdOf(request)) : undefined;
   }
 

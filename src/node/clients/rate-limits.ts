@@ -78,17 +78,21 @@ export class RateLimits {
   }
 
   /** Returns the limits that apply to a request. */
-  forRequest({ user }: Caller, request: OwnRequest): readonly Limiter[] {
+  forRequest(caller: Caller, request: OwnRequest): readonly Limiter[] {
     if (this.all.length === 0) return NO_LIMITERS;
     let limiters: Limiter[] | undefined;
     someRange(request, (key, rangeEnd) => {
       limiters ??= [];
-      for (const limiter of this.#covering(user, key, rangeEnd)) {
+      for (const limiter of this.#covering(caller.user, key, rangeEnd)) {
         if (!limiters.includes(limiter)) limiters.push(limiter);
       }
       return false;
     });
-    if (limiters !== undefined) return limiters;
+    return limiters ?? this.forUser(caller);
+  }
+
+  /** Returns the limit on a caller's user, if it has one. */
+  forUser({ user }: Caller): readonly Limiter[] {
     const own = this.#byUser.get(user);
     return own === undefined ? NO_LIMITERS : [own];
   }

@@ -221,6 +221,21 @@ t.test("a protected pattern spares every tenant's leases", async (t) => {
   t.match(await metricsOf(client), /exceeded_total{.*} 0/);
 });
 
+t.test("a user cannot escape its limit through a neighbour's protected keys", async (t) => {
+  const limits = { ...LIMITS, protectedPrefixes: ['/*/leases/'] };
+  const { endpoint } = await startStage(t, { limits });
+  const root = await enableAuth(t, [endpoint]);
+  await addUser(root, 'ann', '/ann/', '/ann0');
+  await root.setRateLimit({ user: 'ann' }, { ...TINY, isLogOnly: true });
+  const ann = clientOf(t, [endpoint], { user: 'ann', password: PASSWORD });
+  for (const key of ['a', 'b']) await ann.put(`/ann/leases/${key}`, VALUE);
+  t.match(await metricsOf(root), /exceeded_total{.*} 0/);
+  for (const key of ['a', 'b']) {
+    await t.rejects(ann.put(`/bob/leases/${key}`, VALUE), { code: ErrorCode.PermissionDenied });
+  }
+  t.match(await metricsOf(root), /exceeded_total{.*} [1-9]/);
+});
+
 t.test('a log-only limit counts and logs, and rejects nothing', async (t) => {
   const { client } = await startStage(t);
   await client.setRateLimit({ prefix: 'a' }, { ...TINY, watchesMax: 1, isLogOnly: true });

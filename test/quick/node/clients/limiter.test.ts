@@ -142,3 +142,12 @@ t.test('small requests pass the debt of many pages, and of a large request', asy
   offer(written, [large], 0);
   t.strictSame(offer(written, [large, SMALL], 0), [SMALL]);
 });
+
+t.test('small reads of a range recover from its large response', async (t) => {
+  const limiter = limiterOf();
+  offer(limiter, [readOf('a/', 'a0', 8 * RATE)], 0);
+  const poll = readOf('a/', 'a0', 500);
+  let heldCount = 0;
+  for (let ms = 0; ms < 600_000; ms += 2_000) heldCount += 1 - offer(limiter, [poll], ms).length;
+  t.ok(heldCount <= 10, `${heldCount} of 300 were held`);
+});
