@@ -232,7 +232,13 @@ export class DiskSpace {
     this.#headroomBytes = spareBytes - thresholdOf(sample, demand);
     const [disk, flushed] = [this.#withoutCopy(sample), { ...demand, unflushedBytes: 0 }];
     this.storeBytesMax = storeBytesMaxOf(disk, flushed, thresholdOf);
-    this.copiedStoreBytesMax = storeBytesMaxOf(disk, flushed, copyThresholdOf);
+    // The file's free pages count as room, because a defragmentation returns them.
+    const emptied = { ...disk, freeBytes: disk.freeBytes + disk.storeFileBytes, storeFileBytes: 0 };
+    this.copiedStoreBytesMax = storeBytesMaxOf(
+      emptied,
+      { ...flushed, sizeBytes: 0 },
+      copyThresholdOf,
+    );
     this.#walHeadroomBytes = wal ? wal.freeBytes - marginOf(wal) : Number.POSITIVE_INFINITY;
     const isWalLow = wal && this.#walLeftBytes() < (this.#isLow ? marginOf(wal) / 16 : 0);
     this.#isLow = isWalLow || this.#headroomBytes - this.#reservedBytes < hysteresisBytes;

@@ -16,7 +16,7 @@
  * - A stalled leader yields only to a voter whose disk has recently been SLOWER_FACTOR times as
  *   fast, so leadership does not circle among disks that are all slow.
  * - Writes that grow the store fail with NoSpace only if no majority has space for them. They
- *   are only delayed at first if `--when-full=compact` may make room.
+ *   get TooManyRequests at first if `--when-full=compact` may make room.
  *
  * Disk alarms are derived from this state and never enter the log. A full disk could not write
  * them, and a replicated NOSPACE would stop a healthy majority. They end when their cause does.
@@ -96,6 +96,8 @@ export type FitnessOptions = {
   readonly isCorrupt: () => boolean;
   /** Returns whether history is being discarded that may end a shortage of disk space. */
   readonly isMakingRoom: () => boolean;
+  /** Called for a write that its client is to retry, because space is short for the moment. */
+  readonly onDeferred: () => void;
   readonly schedulePump: () => void;
 };
 
@@ -171,16 +173,18 @@ export class Fitness {
 
   /** Returns the error with which a leader rejects a write, or 0 if there is space for it. */
   admit(command: Command | OnceCommand, sizeBytes: number): ErrorCode | 0 {
-    const { space, isDiskFull, isMakingRoom } = this.#options;
+    const { space, isDiskFull, isMakingRoom, onDeferred } = this.#options;
     if (isDiskFull()) return this.#expectsSuccessor() ? ErrorCode.NoLeader : ErrorCode.NoSpace;
     const isShort = this.#isShortOfSpace();
     const write = command.type === FrameType.Once ? command.command : command;
     if ((isShort || space.isLow) && handlerOf(write).growsStore(write)) {
       const isRecent = this.#tickedMs - this.#hadSpaceMs < MAKING_ROOM_MS_MAX;
-      if (isShort)
-        return isRecent && isMakingRoom() ? ErrorCode.TooManyRequests : ErrorCode.NoSpace;
-      // Protect the reserve until a flush or a successor ends the shortage. Clients retry.
-      if (this.#expectsSuccessor()) return ErrorCode.TooManyRequests;
+      if (isShort && !(isRecent && isMakingRoom())) return ErrorCode.NoSpace;
+      // Protect the reserve until a flush, a compaction or a successor ends the shortage.
+      if (isShort || this.#expectsSuccessor()) {
+        onDeferred();
+        return ErrorCode.TooManyRequests;
+      }
     }
     space.reserve(sizeBytes);
     return 0;

@@ -109,7 +109,8 @@ export class HistoryMeter {
       this.isComplete = true;
       // The size at the start includes whatever a sweep or a deletion has kept from this scan.
       const isWhole = this.#missedRevision <= compacted && store.deletions.count() === 0;
-      if (isWhole) this.currentBytes = storeBytes - (this.#marks.at(-1)!.totalBytes - baseBytes);
+      const historyBytes = this.#marks.at(-1)!.totalBytes - baseBytes;
+      if (isWhole) this.currentBytes = Math.max(0, storeBytes - historyBytes);
       break;
     }
     this.#isScanning = false;

@@ -115,6 +115,7 @@ export class MemberMaintenance {
       ...options,
       isCorrupt: () => this.#alarms.isCorrupt,
       isMakingRoom: () => mayFitInto(this.room.limitBytes),
+      onDeferred: () => void this.room.reject(),
     });
     this.#scrub = new Scrub({ ...options, scrubMs });
     this.#quotaCounter = new QuotaCounter(options);

@@ -73,10 +73,9 @@ export class StoreRoom {
   /** The lower of the quota and what the disk can hold. */
   get limitBytes(): number {
     const { maintenance, space, history } = this.#options;
-    const wantedBytes = this.#wantedBytes;
-    // Discarding history cannot make room for a copy of current values that are too large for one.
-    if (history.currentBytes <= ROOM_MEASURED_SHARE * wantedBytes) return wantedBytes;
-    return Math.min(maintenance.quotaBytes, space.storeBytesMax);
+    // Current values that are too large for a copy still get a little history.
+    const wantedBytes = Math.max(this.#wantedBytes, history.currentBytes / ROOM_MEASURED_SHARE);
+    return Math.min(maintenance.quotaBytes, space.storeBytesMax, wantedBytes);
   }
 
   get #wantedBytes(): number {
@@ -111,7 +110,7 @@ export class StoreRoom {
     this.#logRejections(nowMs);
   }
 
-  /** Counts a write that is rejected with NoSpace, and returns the message for its client. */
+  /** Counts a write that is rejected for lack of space, and returns the message for its client. */
   reject(): string {
     this.#rejectedCount += 1;
     return `${NO_SPACE}: ${this.#describe()}`;

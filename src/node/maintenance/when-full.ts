@@ -35,6 +35,9 @@ const STEP_SHARE_MIN = 0.01;
 /** Milliseconds after which a step that has not been applied is asked for, or proposed, again. */
 const RETRY_MS = 500;
 
+/** Bytes above its limit at which a store is written faster than it can be compacted. */
+const EXCESS_BYTES_MAX = 256 * 1024 * 1024;
+
 /** What a RoomCompactor needs from its member. */
 export type RoomCompactorOptions = {
   readonly raft: Pick<Raft, 'id' | 'role' | 'leader'>;
@@ -70,9 +73,10 @@ export class RoomCompactor {
 
   /** Returns whether the history still shrinks, and the store may then fit into a size. */
   isMakingRoom(sizeBytes: number): boolean {
-    const { clock, history } = this.#options;
+    const { clock, room, history } = this.#options;
     const isStuck = clock.nowMs() - this.#progress.atMs >= MAKING_ROOM_MS_MAX;
-    return !isStuck && history.currentBytes <= sizeBytes;
+    const isOutrun = room.usedBytes > sizeBytes + EXCESS_BYTES_MAX;
+    return !isStuck && !isOutrun && history.currentBytes <= sizeBytes;
   }
 
   /** Asks for the next step, if one is needed. */
@@ -83,7 +87,7 @@ export class RoomCompactor {
       this.#progress = { atMs: clock.nowMs(), compacted };
     }
     if (hasRoom) return;
-    if (room.limitBytes < quotaBytes && history.currentBytes > room.limitBytes) return;
+    if (room.limitBytes < quotaBytes && history.currentBytes >= room.limitBytes) return;
     if (compacted < store.compactRevision()) {
       if (room.share >= ROOM_URGENT_SHARE) store.hurryCompaction();
       return;

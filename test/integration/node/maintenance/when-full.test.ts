@@ -116,7 +116,7 @@ t.test("history leaves room for a backup's snapshot, if the current values allow
   await until(() => store.compactRevision() > 0);
   t.equal(room.limitBytes, QUOTA_BYTES);
   await write(0.9, (slot) => `key/${slot}`);
-  await until(() => room.limitBytes === 10 * QUOTA_BYTES);
+  await until(() => room.limitBytes > 1.2 * QUOTA_BYTES && room.share < 0.8);
 });
 
 t.test('a compacting store takes five times its quota, and a watch misses nothing', async (t) => {

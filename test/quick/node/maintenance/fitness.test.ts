@@ -73,7 +73,7 @@ t.test('a low disk delays writes while history is discarded, and then rejects th
   const { randomOf, ...settings } = DEFAULT_SETTINGS;
   const snapshot = { index: 1, term: 1, configuration: of([1]) };
   const log = { snapshot, hardState: { term: 1, vote: 1, commit: 1 }, entries: [], applied: 1 };
-  let [nowMs, isMakingRoom] = [0, true];
+  let [nowMs, isMakingRoom, deferredCount] = [0, true, 0];
   const fitness = new Fitness({
     raft: core.createRaft({ ...settings, ...log, id: 1, randomBelow: randomOf(1) }),
     store: { alarms: () => [], unflushedBytes: () => 0, durableApplied: () => 1 },
@@ -85,6 +85,7 @@ t.test('a low disk delays writes while history is discarded, and then rejects th
     isDiskFull: () => false,
     isCorrupt: () => false,
     isMakingRoom: () => isMakingRoom,
+    onDeferred: () => deferredCount++,
     schedulePump: () => {},
   });
   const admit = () => {
@@ -92,6 +93,7 @@ t.test('a low disk delays writes while history is discarded, and then rejects th
     return fitness.admit({ type: FrameType.Put, body: {} }, 1);
   };
   t.equal(admit(), ErrorCode.TooManyRequests);
+  t.equal(deferredCount, 1);
   isMakingRoom = false;
   t.equal(admit(), ErrorCode.NoSpace);
   [nowMs, isMakingRoom] = [MAKING_ROOM_MS_MAX, true];

@@ -75,10 +75,11 @@ t.test('a store above its quota raises the alarm once it has flushed', async (t)
 
 t.test('a compaction delays the alarm only for as long as it makes progress', async (t) => {
   let [nowMs, compacted] = [0, 1];
+  const room = { usedBytes: 200, limitBytes: QUOTA_BYTES, share: 2 };
   const compactor = new RoomCompactor({
     store: { durableCompacted: () => compacted, compactRevision: () => 9, hurryCompaction() {} },
     clock: { nowMs: () => nowMs },
-    room: { usedBytes: 200, limitBytes: QUOTA_BYTES, share: 2 },
+    room,
     history: { currentBytes: 50 },
     quotaBytes: QUOTA_BYTES,
   });
@@ -91,4 +92,9 @@ t.test('a compaction delays the alarm only for as long as it makes progress', as
     look();
   }
   t.equal(state.proposals, 1);
+  compacted = 4;
+  compactor.tick();
+  t.ok(compactor.isMakingRoom(QUOTA_BYTES));
+  room.usedBytes = 1e9;
+  t.notOk(compactor.isMakingRoom(QUOTA_BYTES), 'nor for a store that has outrun it');
 });
