@@ -1,4 +1,4 @@
-/** Buffers a v2 request body. The partial bodies of all clients share one memory budget. */
+/** Buffers a v2 request body. The bodies of all clients share one memory budget. */
 
 import { Chunks } from '../../base/chunks.ts';
 import { type Budget, BudgetShare } from '../calls/budget.ts';
@@ -8,14 +8,15 @@ import { type Exchange, respondText } from '../http/exchange.ts';
 /**
  * Reads a complete request body.
  *
- * @param onComplete called with the body as Latin-1
+ * @param onComplete called with the body as Latin-1, which stays charged until `release` is called,
+ *   because a request may wait long for its login
  * @param onTooLong called instead, once, if the body exceeds `bytesMax`; it must respond
  */
 export function readBody(
   exchange: Exchange,
   budget: Budget,
   bytesMax: number,
-  onComplete: (body: string) => void,
+  onComplete: (body: string, release: () => void) => void,
   onTooLong: () => void,
 ): void {
   const share = new BudgetShare(budget);
@@ -47,10 +48,10 @@ export function readBody(
     onEnd: () => {
       if (isDone) return;
       const whole = body.take().toString('latin1');
-      finish();
-      onComplete(whole);
+      isDone = true;
+      onComplete(whole, () => share.hold(0));
     },
-    onClosed: finish,
+    onClosed: () => isDone || finish(),
     onDrain: () => {},
   };
 }

@@ -86,7 +86,7 @@ export class Keys {
       exchange,
       this.#budget,
       FORM_BYTES_MAX,
-      (body) => this.#read(exchange, method, path, hasForm ? body : ''),
+      (body, release) => this.#read(exchange, method, path, hasForm ? body : '', release),
       () => this.#rejectForm(exchange, FORM_TOO_LARGE, { connection: 'close' }),
     );
   }
@@ -99,11 +99,19 @@ export class Keys {
     respondKeysError(exchange, this.#clusterId, refusal, headers);
   }
 
-  #read(exchange: Exchange, method: KeysMethod, path: string, body: string): void {
+  /** @param release ends the body's charge. The node's client has its own for what it queues */
+  #read(
+    exchange: Exchange,
+    method: KeysMethod,
+    path: string,
+    body: string,
+    release?: () => void,
+  ): void {
     let request: KeysRequest;
     try {
       request = readKeysRequest(method, path, exchange.search, body);
     } catch (error) {
+      release?.();
       if (!(error instanceof RequestError)) throw error;
       this.#reject(exchange, error.keysError);
       return;
@@ -113,8 +121,14 @@ export class Keys {
     authenticate(
       this.#node,
       exchange,
-      (principal) => this.#send(exchange, pendingRequests, principal, request),
-      (error) => this.#fail(exchange, error),
+      (principal) => {
+        release?.();
+        this.#send(exchange, pendingRequests, principal, request);
+      },
+      (error) => {
+        release?.();
+        this.#fail(exchange, error);
+      },
     );
   }
 

@@ -191,8 +191,12 @@ export class V2Api {
     work: (request: V2Request) => Promise<HandlerResult>,
   ): void {
     const { method, origin, outbox } = exchange;
-    const fail = (error: unknown): void => respondError(exchange, error, headers);
-    const begin = (body: string): void => {
+    const reject = (error: unknown): void => respondError(exchange, error, headers);
+    const begin = (body: string, release: () => void): void => {
+      const fail = (error: unknown): void => {
+        release();
+        reject(error);
+      };
       if (hasMoreParts(body, JSON_PARTS_MAX)) {
         return fail(new MessageError(413, `the JSON body has more than ${JSON_PARTS_MAX} values`));
       }
@@ -201,14 +205,17 @@ export class V2Api {
         exchange,
         (principal) =>
           void work({ exchange, method, rest, caller: { principal, origin, outbox }, body }).then(
-            ({ status = 200, text }) => respondJson(exchange, status, text, headers),
+            ({ status = 200, text }) => {
+              release();
+              respondJson(exchange, status, text, headers);
+            },
             fail,
           ),
         fail,
       );
     };
     readBody(exchange, this.#budget, JSON_BYTES_MAX, begin, () =>
-      fail(new MessageError(413, `the JSON body exceeds the limit of ${JSON_BYTES_MAX} bytes`)),
+      reject(new MessageError(413, `the JSON body exceeds the limit of ${JSON_BYTES_MAX} bytes`)),
     );
   }
 }

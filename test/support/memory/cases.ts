@@ -44,6 +44,8 @@ async function survives(t: Test, cluster: CappedCluster, load: Load, wire: Wire)
   let slot = 0;
   const next = (): Buffer => wire.encode(slot++);
   await load.prepare?.(cluster.ask);
+  // A backlog of the previous case could make the single request time out.
+  await cluster.settle(30_000);
   await cluster.aim();
   const tally = { succeeded: 0, rejected: 0 };
   const first = await wire.open(cluster, tally, true);

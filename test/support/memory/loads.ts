@@ -445,6 +445,17 @@ export const LOADS: ReadonlyMap<RequestType, readonly Load[]> = new Map([
       etcd(LeaseService.LeaseRevoke, 'no lease', { ID: 2 }, REJECTED),
     ],
   ],
+  // The previous release could not hold the quotas of the next load.
+  [
+    F.Downgrade,
+    [
+      native(F.Downgrade, 'a check', {
+        action: DowngradeAction.Validate,
+        version: PROTOCOL_VERSION - 1,
+      }),
+      etcd(MaintenanceService.Downgrade, 'no version', { version: '1.0' }, REJECTED),
+    ],
+  ],
   [
     F.QuotaChange,
     [
@@ -542,16 +553,6 @@ export const LOADS: ReadonlyMap<RequestType, readonly Load[]> = new Map([
     [
       native(F.MoveLeader, 'no member', { target: 9 }, REJECTED),
       etcd(MaintenanceService.MoveLeader, 'no member', { targetID: 9 }, REJECTED),
-    ],
-  ],
-  [
-    F.Downgrade,
-    [
-      native(F.Downgrade, 'a check', {
-        action: DowngradeAction.Validate,
-        version: PROTOCOL_VERSION - 1,
-      }),
-      etcd(MaintenanceService.Downgrade, 'no version', { version: '1.0' }, REJECTED),
     ],
   ],
   [F.Copy, [native(F.Copy, 'no copy', { action: CopyAction.Claim, epoch: 0 })]],
