@@ -46,6 +46,8 @@ export class HistoryMeter {
   readonly #marks: Mark[] = [{ revision: 0, totalBytes: 0 }];
   #cursor: Buffer = Buffer.alloc(0);
   #scannedRevision = 0;
+  /** The store's size at the last scan. A later flush changes it without a new revision. */
+  #scannedBytes = 0;
   /** The sweep has removed the history up to here before a scan could count it. */
   #missedRevision = Number.NEGATIVE_INFINITY;
   #isScanning = false;
@@ -72,7 +74,9 @@ export class HistoryMeter {
     const removedCount = this.#marks.findLastIndex(({ revision }) => revision <= compacted);
     this.#marks.splice(0, removedCount);
     if (this.#isScanning || store.isHalted()) return;
-    if (this.isComplete && store.revision() === this.#scannedRevision) return;
+    const isSame = store.revision() === this.#scannedRevision && storeBytes === this.#scannedBytes;
+    if (this.isComplete && isSame) return;
+    this.#scannedBytes = storeBytes;
     this.#scan(storeBytes).catch(onFatal);
   }
 

@@ -15,10 +15,11 @@ import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import type { Clock } from '../../base/clock.ts';
 import { explainRoom } from '../../model/room-warning.ts';
 import type { DiskSpace } from '../disk/disk-space.ts';
+import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import type { HistoryMeter } from './history-meter.ts';
 
-/** Milliseconds between measurements of a store that has flushed no entry and no compaction. */
-const IDLE_MEASURE_MS = 5_000;
+/** Milliseconds between the samples of a store that does not flush. */
+const IDLE_SAMPLE_MS = 5_000;
 
 /** The rate of growth is that of the last one or two such periods, in milliseconds. */
 const GROWTH_PERIOD_MS = 60_000;
@@ -42,6 +43,7 @@ export type StoreRoomOptions = {
   readonly store: Pick<Store, 'size' | 'durableApplied' | 'durableCompacted' | 'alarms'>;
   readonly clock: Pick<Clock, 'nowMs'>;
   readonly log: Log;
+  readonly metrics: Pick<NodeMetrics, 'flushes'>;
   readonly space: Pick<DiskSpace, 'storeBytesMax' | 'copiedStoreBytesMax'>;
   readonly maintenance: Pick<MaintenanceSettings, 'quotaBytes' | 'whenFull'>;
   readonly history: Pick<
@@ -59,7 +61,7 @@ export class StoreRoom {
   /** History must leave room for a backup's snapshot, or it would prevent one for good. */
   keepsRoomForCopy = false;
   readonly #options: StoreRoomOptions;
-  #measured = { atMs: Number.NEGATIVE_INFINITY, flushed: 0 };
+  #measured = { atMs: Number.NEGATIVE_INFINITY, flushed: Number.NaN };
   /** The starts of the last two periods of growth, oldest first. */
   #growth: readonly Sample[] = [];
   #warned = { atMs: Number.NEGATIVE_INFINITY, share: 0 };
@@ -128,11 +130,12 @@ export class StoreRoom {
 
   /** Only a flush changes the file, and measuring it would be an idle member's largest cost. */
   #measure(atMs: number): void {
-    const { store } = this.#options;
-    const flushed = store.durableApplied() + store.durableCompacted();
-    if (flushed === this.#measured.flushed && atMs - this.#measured.atMs < IDLE_MEASURE_MS) return;
+    const { store, metrics } = this.#options;
+    const flushed = store.durableApplied() + store.durableCompacted() + metrics.flushes.count;
+    const hasFlushed = flushed !== this.#measured.flushed;
+    if (!hasFlushed && atMs - this.#measured.atMs < IDLE_SAMPLE_MS) return;
     this.#measured = { atMs, flushed };
-    this.usedBytes = store.size().dbSizeInUseBytes;
+    if (hasFlushed) this.usedBytes = store.size().dbSizeInUseBytes;
     const sample = { atMs, usedBytes: this.usedBytes };
     const [first, last] = [this.#growth[0], this.#growth.at(-1)];
     if (first === undefined || this.usedBytes <= first.usedBytes) this.#growth = [sample];
