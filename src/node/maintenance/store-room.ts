@@ -43,7 +43,7 @@ export type StoreRoomOptions = {
   readonly store: Pick<Store, 'size' | 'durableApplied' | 'durableCompacted' | 'alarms'>;
   readonly clock: Pick<Clock, 'nowMs'>;
   readonly log: Log;
-  readonly metrics: Pick<NodeMetrics, 'flushes'>;
+  readonly metrics: Pick<NodeMetrics, 'flushes' | 'defragmentations'>;
   readonly space: Pick<DiskSpace, 'storeBytesMax' | 'copiedStoreBytesMax'>;
   readonly maintenance: Pick<MaintenanceSettings, 'quotaBytes' | 'whenFull'>;
   readonly history: Pick<
@@ -128,10 +128,11 @@ export class StoreRoom {
     return staysRaised ? `${cause}; ${DISARM}` : cause;
   }
 
-  /** Only a flush changes the file, and measuring it would be an idle member's largest cost. */
+  /** Measuring a file that has not changed would be an idle member's largest cost. */
   #measure(atMs: number): void {
     const { store, metrics } = this.#options;
-    const flushed = store.durableApplied() + store.durableCompacted() + metrics.flushes.count;
+    const rewriteCount = metrics.flushes.count + metrics.defragmentations.count;
+    const flushed = store.durableApplied() + store.durableCompacted() + rewriteCount;
     const hasFlushed = flushed !== this.#measured.flushed;
     if (!hasFlushed && atMs - this.#measured.atMs < IDLE_SAMPLE_MS) return;
     this.#measured = { atMs, flushed };

@@ -35,7 +35,7 @@ const STEP_SHARE_MIN = 0.01;
 /** Milliseconds after which a step that has not been applied is asked for, or proposed, again. */
 const RETRY_MS = 500;
 
-/** Bytes above its limit at which a store is written faster than it can be compacted. */
+/** Bytes above its quota at which a store is written faster than it can be compacted. */
 const EXCESS_BYTES_MAX = 256 * 1024 * 1024;
 
 /** What a RoomCompactor needs from its member. */
@@ -73,9 +73,9 @@ export class RoomCompactor {
 
   /** Returns whether the history still shrinks, and the store may then fit into a size. */
   isMakingRoom(sizeBytes: number): boolean {
-    const { clock, room, history } = this.#options;
+    const { clock, room, history, quotaBytes } = this.#options;
     const isStuck = clock.nowMs() - this.#progress.atMs >= MAKING_ROOM_MS_MAX;
-    const isOutrun = room.usedBytes > sizeBytes + EXCESS_BYTES_MAX;
+    const isOutrun = room.usedBytes > quotaBytes + EXCESS_BYTES_MAX;
     return !isStuck && !isOutrun && history.currentBytes <= sizeBytes;
   }
 
