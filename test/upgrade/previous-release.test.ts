@@ -22,7 +22,19 @@ const CORRECTED: readonly (readonly [cases: RegExp, reason: string])[] = [
 ];
 
 /** The texts that have changed on purpose. The rest of these cases' results is still compared. */
-const REWORDED: readonly (readonly [cases: RegExp, old: RegExp, now: string])[] = [];
+const REWORDED: readonly (readonly [cases: RegExp, old: RegExp, now: string])[] = [
+  [
+    /^exports of kvorum$/,
+    /support quotas and rate limits: delete them first/,
+    'support more than 1000 quotas or 256 rate limits: delete the others first',
+  ],
+  [
+    /^exports of kvorum$/,
+    /at most 1000 quotas and 256 rate limits/,
+    'at most 3000 quotas and 3000 rate limits (1000 and 256 during an upgrade from 0.11 or a ' +
+      'downgrade)',
+  ],
+];
 
 /** The files that some cases now write too. The rest of their files is still compared. */
 const NEW_FILES: readonly (readonly [cases: RegExp, path: string])[] = [
