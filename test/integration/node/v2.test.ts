@@ -59,7 +59,7 @@ t.test('a v2 keyspace over its quota rejects puts and accepts deletes', async (t
   const value = 'v'.repeat(100_000);
   for (let number = 0; number < 15; number += 1) await write(treePut(`/${number}`, value));
   await until(() => store.alarms().length !== 0);
-  t.strictSame(store.alarms(), [{ nodeId: 0, kind: AlarmKind.NoSpace }]);
+  t.strictSame(store.alarms(), [{ nodeId: 0, kind: AlarmKind.NoSpace, isAutomatic: true }]);
   await t.rejects(write(treePut('/more', value)), { code: ErrorCode.NoSpace });
   t.match(await write(treeDelete('/1')), { refusal: undefined });
 });
