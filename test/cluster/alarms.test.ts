@@ -1,12 +1,13 @@
 import t from 'tap';
 import { ErrorCode } from '../../include/rpc.ts';
 import { runCommand, startCluster } from '../support/cluster/processes.ts';
+import { nextPoll, until } from '../support/wait.ts';
 
 t.setTimeout(290_000);
 
 const NO_SPACE = 'memberID:0 alarm:NOSPACE \n';
 
-t.test('a NOSPACE alarm is listed, shown in the status, and can be disarmed', async (t) => {
+t.test('a NOSPACE alarm is listed, shown in the status, and ends once there is room', async (t) => {
   const cluster = await startCluster(t, { size: 1, flags: ['--quota-bytes=1000000'] });
   const run = (...args: readonly string[]) =>
     runCommand(['--endpoints', cluster.endpoints[0] ?? '', ...args]);
@@ -20,7 +21,7 @@ t.test('a NOSPACE alarm is listed, shown in the status, and can be disarmed', as
   await t.rejects(fill(), { code: ErrorCode.NoSpace });
   t.equal((await run('alarm', 'list')).output, NO_SPACE);
   const refused = await run('put', 'a', 'b');
-  t.equal(refused.errorOutput, 'Error: etcdserver: mvcc: database space exceeded\n');
+  t.match(refused.errorOutput, /^Error: etcdserver: mvcc: database space exceeded: .*`kvorum \w+/);
   t.equal(refused.code, 1);
   const status = await run('endpoint', 'status');
   t.match(status.output, /memberID:0 alarm:NOSPACE \n$/);
@@ -28,7 +29,7 @@ t.test('a NOSPACE alarm is listed, shown in the status, and can be disarmed', as
 
   const { revision } = await client.delete('k');
   await run('compaction', String(revision), '--physical');
-  t.equal((await run('alarm', 'disarm')).output, NO_SPACE);
+  await until(async () => (await run('alarm', 'list')).output === '', { pause: nextPoll });
   t.equal((await run('put', 'a', 'b')).output, 'OK\n');
   t.equal((await run('alarm', 'disarm')).output, '');
 
