@@ -8,6 +8,7 @@
 
 import type { LogTailReport } from './log.ts';
 import type { MemberState } from './member-state.ts';
+import type { Explanation } from './standing.ts';
 
 /** The cluster's state at one moment, as reported by its members. */
 export type ClusterView = {
@@ -85,7 +86,7 @@ export type MemberView = {
   /** The lower of the quota and what the member's disk allows. */
   readonly limitBytes?: number;
   /** Omitted while the store has room. */
-  readonly nearlyFull?: { readonly reason: string; readonly remedy: string };
+  readonly nearlyFull?: Explanation;
   /** Active alarms, such as `NOSPACE`. Other members report those of an unreachable one. */
   readonly alarms?: readonly string[];
   /** Omitted while the member serves every request. */
