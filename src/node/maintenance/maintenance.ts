@@ -115,7 +115,7 @@ export class MemberMaintenance {
       ...options,
       isCorrupt: () => this.#alarms.isCorrupt,
       isMakingRoom: () => mayFitInto(this.room.limitBytes),
-      onDeferred: () => void this.room.reject(),
+      onDeferred: () => this.room.countRejection(),
     });
     this.#scrub = new Scrub({ ...options, scrubMs });
     this.#quotaCounter = new QuotaCounter(options);

@@ -112,9 +112,14 @@ export class StoreRoom {
     this.#logRejections(nowMs);
   }
 
-  /** Counts a write that is rejected for lack of space, and returns the message for its client. */
-  reject(): string {
+  /** Counts a write that is rejected for lack of space, for the next line in the log. */
+  countRejection(): void {
     this.#rejectedCount += 1;
+  }
+
+  /** Counts a write that is rejected with NoSpace, and returns the message for its client. */
+  reject(): string {
+    this.countRejection();
     return `${NO_SPACE}: ${this.#describe()}`;
   }
 
