@@ -26,6 +26,7 @@ export const browserNode: Plugin = {
   setup(build) {
     // readable-stream imports `nextTick` from a package with this name.
     build.onResolve({ filter: /^process\/$/ }, () => ({ path: join(SHIMS, 'event-loop.ts') }));
+    build.onResolve({ filter: /^@node-rs\/crc32$/ }, () => ({ path: join(SHIMS, 'zlib.ts') }));
     build.onResolve({ filter: /^(?:node:.+|buffer|lmdb)$/ }, ({ path, importer }) => {
       const isOurs = importer === join(SHIMS, 'buffer.ts');
       const name = PACKAGES[isOurs ? path.replace('node:', '') : path];

@@ -37,6 +37,11 @@ const replaced: Plugin = {
       contents: "import { loadAddon } from './addon.ts'; export default loadAddon('koffi');",
       resolveDir: import.meta.dirname,
     }));
+    esbuild.onLoad({ filter: /\/@node-rs\/crc32\/index\.js$/ }, () => ({
+      contents:
+        "import { loadAddon } from './addon.ts'; export const { crc32 } = loadAddon('crc32');",
+      resolveDir: import.meta.dirname,
+    }));
     // Otherwise ws would look for these packages in the working directory.
     esbuild.onResolve({ filter: /^(?:bufferutil|utf-8-validate)$/ }, ({ path }) => ({
       path,

@@ -6,7 +6,6 @@
  * writes nothing more. It calls `onFatal` once, the owner ends the process, and a restart recovers.
  */
 
-import { crc32 } from 'node:zlib';
 import { LIMITS } from '../../include/limits.ts';
 import {
   APPEND_BYTES_MAX,
@@ -24,6 +23,7 @@ import {
   UNCOMMITTED_BYTES_MAX,
 } from '../../include/node.ts';
 import { ErrorCode, KvorumError, PROTOCOL_VERSION } from '../../include/rpc.ts';
+import { crc32 } from '../base/crc32.ts';
 import { hasCode, messageOf } from '../base/errors.ts';
 import { freeMemoryBytes, memoryBudget } from '../base/memory.ts';
 import { createRandom, generateSeed, type Random } from '../base/random.ts';

@@ -6,9 +6,9 @@
  *   entry   type u8 | term u64 | data bytes u32 | data
  */
 
-import { crc32 } from 'node:zlib';
 import type { ChangeBatch, EntryBatch } from '../../../include/backup.ts';
 import type { Entry, EntryType } from '../../../include/raft.ts';
+import { crc32 } from '../../base/crc32.ts';
 import { readCounter, writeCounter } from '../../kvstore/records/key.ts';
 
 const MAGIC = 'kvorumCH';
@@ -24,7 +24,7 @@ export const CHANGES_HEADER: Buffer = Buffer.from([...Buffer.from(MAGIC), 0, 0, 
 
 /** Returns a number that differs between entries of different histories at the same index. */
 export function fingerprintOf({ term, data }: Entry): number {
-  return crc32(data, crc32(String(term)));
+  return crc32(data, crc32(Buffer.from(String(term))));
 }
 
 /** Continues a running CRC-32 over the stored form of entries. */

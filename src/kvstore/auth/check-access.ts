@@ -12,7 +12,6 @@
  *   it (checkV2Path).
  */
 
-import { crc32 } from 'node:zlib';
 import {
   type Auth,
   AuthAction,
@@ -33,6 +32,7 @@ import {
   type WatchRequest,
 } from '../../../include/kvstore.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
+import { crc32 } from '../../base/crc32.ts';
 import { isSingleKey } from '../reads/key-range.ts';
 
 /** The byte value after '/'. */
@@ -128,7 +128,7 @@ export function filteredParts(
 export function filterChecksumOf(auth: Auth, principal: Principal): number {
   const parts = filteredParts(auth, principal, { key: FIRST_KEY, rangeEnd: FROM_KEY }) ?? [];
   const bounds = parts.map(({ key, rangeEnd }) => [key.toString('hex'), rangeEnd.toString('hex')]);
-  return crc32(bounds.join()) || 1;
+  return crc32(Buffer.from(bounds.join())) || 1;
 }
 
 /** Checks that a principal may read a range. */

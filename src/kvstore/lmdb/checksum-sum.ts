@@ -11,7 +11,7 @@
  * therefore *required* to be current, or else its own page has been rolled back.
  */
 
-import { crc32 } from 'node:zlib';
+import { crc32 } from '../../base/crc32.ts';
 
 /** The first cluster version that only releases with sums support. */
 export const SUM_REQUIRED_VERSION = 14;

@@ -11,10 +11,9 @@
  * The first corruption found in a file is remembered, whichever operation found it.
  */
 
-import { crc32 } from 'node:zlib';
 import { StoreCorruption, type Table } from '../../../include/kvstore.ts';
+import { crc32 } from '../../base/crc32.ts';
 import { hashKey } from '../map/slabs.ts';
-import { SHORT_CRC_BYTES_MAX, shortCrc32 } from './short-crc.ts';
 
 /** Size of a record checksum. */
 export const CHECKSUM_BYTES = 4;
@@ -24,8 +23,7 @@ const TABLE_FACTOR = 0x9e37_79b1;
 
 /** Returns the 32-bit checksum of a record. */
 export function checksumOf(table: Table, key: Uint8Array, value: Uint8Array): number {
-  const seed = hashKey(key) ^ Math.imul(table + 1, TABLE_FACTOR);
-  return value.length <= SHORT_CRC_BYTES_MAX ? shortCrc32(value, seed) : crc32(value, seed >>> 0);
+  return crc32(value, hashKey(key) ^ Math.imul(table + 1, TABLE_FACTOR));
 }
 
 /** Tracks the corruption found in one map's file. */

@@ -7,8 +7,8 @@
  */
 
 import type { FileHandle } from 'node:fs/promises';
-import { crc32 } from 'node:zlib';
 import { assert } from '../../base/assert.ts';
+import { crc32 } from '../../base/crc32.ts';
 import { SLAB_BYTES } from '../map/slab-pool.ts';
 import { type SharedRecords, WORD_BYTES } from '../map/slabs.ts';
 import { writeAll } from './page-file.ts';

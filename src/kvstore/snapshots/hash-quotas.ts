@@ -1,8 +1,8 @@
 /** Adds quotas, their counters and rate limits to a hash. Without any, the hash is unchanged. */
 
-import { crc32 } from 'node:zlib';
 import type { HashResult } from '../../../include/kvstore.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
+import { crc32 } from '../../base/crc32.ts';
 import type { StepBudget, Steps } from '../reads/steps.ts';
 import { encodeQuotas, hasLimits, type QuotaRecord } from '../records/quotas.ts';
 import { createQuotaTable } from '../state/quota-table.ts';

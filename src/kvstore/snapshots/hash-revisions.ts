@@ -6,9 +6,9 @@
  * both to finish. If a later compaction begins to remove revisions, the hash restarts.
  */
 
-import { crc32 } from 'node:zlib';
 import { type HashResult, Table } from '../../../include/kvstore.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
+import { crc32 } from '../../base/crc32.ts';
 import { keyAfter } from '../../base/key-prefix.ts';
 import { progressOf } from '../map/pass-progress.ts';
 import { findKey } from '../reads/range.ts';

@@ -3,8 +3,8 @@
  * however far each has progressed with deletions and compaction.
  */
 
-import { crc32 } from 'node:zlib';
 import { Table } from '../../../include/kvstore.ts';
+import { crc32 } from '../../base/crc32.ts';
 import { ALL_PAIRS } from '../map/pair-cursor.ts';
 import { encodeAlarms } from '../records/alarms.ts';
 import { encodeClusterVersion } from '../records/cluster-version.ts';

@@ -3,10 +3,10 @@
  * intact. Chunk boundaries may fall anywhere.
  */
 
-import { crc32 } from 'node:zlib';
 import { SESSION_CACHE_BYTES_MAX, Table } from '../../../include/kvstore.ts';
 import { REQUEST_BYTES_CEILING } from '../../../include/limits.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
+import { crc32 } from '../../base/crc32.ts';
 import { headMain, isKeyRecord, readCounter } from '../records/key.ts';
 import { isRevisionPair } from '../records/revision.ts';
 import { isAuthPair } from '../state/auth-table.ts';

@@ -7,7 +7,6 @@
  * A key longer than 65,535 bytes has LONG_KEY set in its table byte, and a u32 length.
  */
 
-import { crc32 } from 'node:zlib';
 import {
   type BackupOrigin,
   type ByteMapSnapshot,
@@ -17,6 +16,7 @@ import {
   Table,
 } from '../../../include/kvstore.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
+import { crc32 } from '../../base/crc32.ts';
 import { keyAfter } from '../../base/key-prefix.ts';
 import { ALL_PAIRS } from '../map/pair-cursor.ts';
 import { progressOf } from '../map/pass-progress.ts';

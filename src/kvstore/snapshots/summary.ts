@@ -3,8 +3,8 @@
  * that verifies a store restored from the snapshot.
  */
 
-import { crc32 } from 'node:zlib';
 import { type ByteMap, type SnapshotInfo, Table } from '../../../include/kvstore.ts';
+import { crc32 } from '../../base/crc32.ts';
 import { reportStartProgress } from '../../base/start-progress.ts';
 import { ALL_PAIRS } from '../map/pair-cursor.ts';
 import { isAuthContent } from '../state/auth-table.ts';

@@ -16,9 +16,9 @@
  * pairs to a flush. For a client that never acknowledges, a flush writes only the changed blocks.
  */
 
-import { crc32 } from 'node:zlib';
 import { type ByteMap, Table } from '../../../include/kvstore.ts';
 import { assert } from '../../base/assert.ts';
+import { crc32 } from '../../base/crc32.ts';
 import { NumberTable } from '../../base/number-table.ts';
 import type { Arena } from '../map/arena.ts';
 import { ALL_PAIRS } from '../map/pair-cursor.ts';

@@ -11,9 +11,9 @@
  * always the newest. Block boundaries depend only on the events, so members have the same blocks.
  */
 
-import { crc32 } from 'node:zlib';
 import { type ByteMap, type ScanBounds, Table, type V2Event } from '../../../include/kvstore.ts';
 import { assert } from '../../base/assert.ts';
+import { crc32 } from '../../base/crc32.ts';
 import { NumberTable } from '../../base/number-table.ts';
 import { decodeV2Event, encodeV2Event, visitV2Events } from '../../model/v2-events.ts';
 import { isCounter, readCounter } from '../records/key.ts';

@@ -15,7 +15,6 @@
  * an expiration time.
  */
 
-import { crc32 } from 'node:zlib';
 import {
   type ByteMap,
   NO_V2_TIME,
@@ -23,6 +22,7 @@ import {
   Table,
   type V2Time,
 } from '../../../include/kvstore.ts';
+import { crc32 } from '../../base/crc32.ts';
 import { utf8Length, writeText } from '../../base/text.ts';
 import type { Arena } from '../map/arena.ts';
 import { ALL_PAIRS } from '../map/pair-cursor.ts';

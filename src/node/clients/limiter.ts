@@ -11,10 +11,10 @@
  * to be large, so all requests wait once LARGE_RANGES_MAX are remembered.
  */
 
-import { crc32 } from 'node:zlib';
 import { LARGE_RANGES_MAX } from '../../../include/clients.ts';
 import type { RateLimit } from '../../../include/kvstore.ts';
 import { FrameType, type OwnRequest } from '../../../include/rpc.ts';
+import { crc32 } from '../../base/crc32.ts';
 import { firstRange } from '../../rpc/codecs/request-keys.ts';
 
 /** Seconds for which earlier responses can hold back a limit's requests. */

@@ -13,8 +13,8 @@
  * disk distinguishes a torn write from corruption. Older releases wrote 0 here.
  */
 
-import { crc32 } from 'node:zlib';
 import { type HardState, NO_NODE, NODE_ID_MAX, WAL_BLOCK_BYTES } from '../../../include/node.ts';
+import { crc32 } from '../../base/crc32.ts';
 import { readCounter, writeCounter } from './counter.ts';
 
 /** The size of the header, which precedes the payload. */

@@ -7,7 +7,6 @@
  * instead, which is safe because entry data is immutable.
  */
 
-import { crc32 } from 'node:zlib';
 import {
   ENTRY_DATA_BYTES_MAX,
   ENTRY_OVERHEAD_BYTES,
@@ -19,6 +18,7 @@ import {
   WAL_EXTEND_BYTES,
 } from '../../../include/node.ts';
 import { assert } from '../../base/assert.ts';
+import { crc32 } from '../../base/crc32.ts';
 import { writeCounter } from './counter.ts';
 import { encodeGroupHeader, GROUP_HEADER_BYTES, GroupFlag, groupBytes } from './group-header.ts';
 import { encodeMarker, MarkerKind } from './records.ts';

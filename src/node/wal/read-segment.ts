@@ -9,7 +9,6 @@
  * invalid one, and any non-zero byte where nothing was written.
  */
 
-import { crc32 } from 'node:zlib';
 import {
   ENTRY_DATA_BYTES_MAX,
   ENTRY_OVERHEAD_BYTES,
@@ -18,6 +17,7 @@ import {
   WAL_GROUP_BYTES_MAX,
   WAL_SECTOR_BYTES,
 } from '../../../include/node.ts';
+import { crc32 } from '../../base/crc32.ts';
 import {
   decodeGroupHeader,
   GROUP_HEADER_BYTES,

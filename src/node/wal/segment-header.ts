@@ -10,7 +10,6 @@
  * bad header in a named segment is corruption and never the result of a crash.
  */
 
-import { crc32 } from 'node:zlib';
 import {
   FaultKind,
   type LogIndex,
@@ -20,6 +19,7 @@ import {
   WAL_FORMAT_VERSION,
 } from '../../../include/node.ts';
 import { assert } from '../../base/assert.ts';
+import { crc32 } from '../../base/crc32.ts';
 import { isZeros } from './sectors.ts';
 
 /** A decoded segment header. */

@@ -6,9 +6,9 @@
  * of an entry is in the span whose range has its index; earlier spans may hold overwritten ones.
  */
 
-import { crc32 } from 'node:zlib';
 import { type Entry, type LogIndex, NO_NODE } from '../../../include/node.ts';
 import { assert } from '../../base/assert.ts';
+import { crc32 } from '../../base/crc32.ts';
 import { decodeGroupHeader, GROUP_HEADER_BYTES, groupBytes } from './group-header.ts';
 import { createReplay, replayGroup } from './replay.ts';
 import { logCorruptFault } from './segment-header.ts';

@@ -13,7 +13,6 @@
  */
 
 import { randomInt } from 'node:crypto';
-import { crc32 } from 'node:zlib';
 import { GrpcCode, PAGED_RESPONSE_BYTES } from '../../../../include/gateway.ts';
 import {
   OpKind,
@@ -23,6 +22,7 @@ import {
   type TxnRequest,
 } from '../../../../include/kvstore.ts';
 import { ErrorCode, FrameType, KvorumError, type RangeReply } from '../../../../include/rpc.ts';
+import { crc32 } from '../../../base/crc32.ts';
 import { hasCode } from '../../../base/errors.ts';
 import { rangeAfter } from '../../../client/requests/range-cursor.ts';
 import type { RangeResponse } from '../../../etcd/schema/kv.ts';

@@ -6,7 +6,7 @@
  * followed by n zero bytes.
  */
 
-/** The longest input for which `shortCrc32` is faster than zlib. */
+/** The longest input for which `shortCrc32` is faster than a native call. */
 export const SHORT_CRC_BYTES_MAX = 96;
 
 /** The CRC-32 polynomial, least significant bit first. */
