@@ -70,7 +70,7 @@ export async function bundleProgram(directory: string, root = ROOT): Promise<str
     absWorkingDir: root,
     entryPoints: entries.map((path) => ({ in: path, out: basename(path, '.ts') })),
     outdir: directory,
-    external: ['#ui', '#lab', 'node-unix-socket'],
+    external: ['#ui', '#lab', '@node-rs/crc32', 'node-unix-socket'],
     plugins: [
       ...addonPlugins(),
       replace(/\/src\/(base\/)?thread\.ts$/, THREAD_STARTER),
