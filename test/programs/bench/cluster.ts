@@ -77,7 +77,7 @@ export class Cluster {
     if (this.#children[slot] !== undefined) throw new Error(`node ${slot} runs already`);
     const { file, args, env } = this.system.command(this.layout, slot);
     const environment = { ...env, ...this.environment };
-    const child = new Child([file, ...args], { environment, logPath: this.#logPath(slot) });
+    const child = new Child([file, ...args], { environment, logPath: this.logPath(slot) });
     void child.closed.then(({ code, signal }) => {
       this.#children[slot] = undefined;
       // Print the log now: the run will fail elsewhere and then delete it.
@@ -141,6 +141,11 @@ export class Cluster {
     throw new Error(`${this.system.name} node ${slot} ended${this.#lastLogLines(slot)}`);
   }
 
+  /** Returns the file that has a node's stdout and stderr. */
+  logPath(slot: number): string {
+    return join(this.layout.directory, `n${slot}.log`);
+  }
+
   async #until<T>(goal: string, probe: () => Promise<T | undefined>): Promise<T> {
     let lastError: unknown = '';
     const find = async () => {
@@ -156,10 +161,6 @@ export class Cluster {
   }
 
   #lastLogLines(slot: number): string {
-    return `; its log ends:\n${readFileSync(this.#logPath(slot), 'utf8').slice(-LOG_SHOWN_BYTES)}`;
-  }
-
-  #logPath(slot: number): string {
-    return join(this.layout.directory, `n${slot}.log`);
+    return `; its log ends:\n${readFileSync(this.logPath(slot), 'utf8').slice(-LOG_SHOWN_BYTES)}`;
   }
 }

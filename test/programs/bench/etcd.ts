@@ -1,16 +1,19 @@
 /** Runs real etcd nodes, mostly with default settings, and polls them through the JSON gateway. */
 
 import { spawnSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { request as httpRequest } from 'node:http';
+import { request as httpsRequest } from 'node:https';
 import { dirname, join } from 'node:path';
 import { text } from 'node:stream/consumers';
+import type { Certificates } from './certificates.ts';
 import {
   COUNT_TIMEOUT_MS,
   type Command,
   compaction,
   dataPath,
   type Layout,
+  type NodeState,
   STATE_TIMEOUT_MS,
   type System,
 } from './system.ts';
@@ -58,15 +61,7 @@ export function createEtcd({ name, file }: Installation): System {
 
     compact: (layout, slot, revision) => etcdctl(file, layout, slot, compaction(revision)),
 
-    state: async (port) => {
-      const status = await post(port, '/v3/maintenance/status', {}, STATE_TIMEOUT_MS);
-      const header = status.header as { member_id: string };
-      return {
-        isLeader: status.leader === header.member_id,
-        hasLeader: status.leader !== undefined && status.leader !== '0',
-        appliedIndex: Number(status.raftAppliedIndex ?? 0),
-      };
-    },
+    state: (port) => stateOf(port),
 
     countKeys: async (port) => {
       const everything = Buffer.from([0]).toString('base64');
@@ -74,6 +69,17 @@ export function createEtcd({ name, file }: Installation): System {
       const answer = await post(port, '/v3/kv/range', request, COUNT_TIMEOUT_MS);
       return Number(answer.count ?? 0);
     },
+  };
+}
+
+/** Requests a node's state from its JSON gateway. */
+export async function stateOf(port: number, certificates?: Certificates): Promise<NodeState> {
+  const status = await post(port, '/v3/maintenance/status', {}, STATE_TIMEOUT_MS, certificates);
+  const header = status.header as { member_id: string };
+  return {
+    isLeader: status.leader === header.member_id,
+    hasLeader: status.leader !== undefined && status.leader !== '0',
+    appliedIndex: Number(status.raftAppliedIndex ?? 0),
   };
 }
 
@@ -132,19 +138,25 @@ export function etcdctl(
   return { file: toolOf(file, 'etcdctl'), args, env: { ETCDCTL_API: '3' } };
 }
 
-/** Calls a node's JSON gateway. */
+/** Calls a node's JSON gateway, with mTLS if there are certificates. */
 export async function post(
   port: number,
   path: string,
   body: object,
   timeoutMs = STATE_TIMEOUT_MS,
+  certificates?: Certificates,
 ): Promise<Record<string, unknown>> {
   const options = {
     ...{ host: '127.0.0.1', port, path, method: 'POST' },
+    ...(certificates && {
+      ca: readFileSync(certificates.caFile),
+      cert: readFileSync(certificates.certFile),
+      key: readFileSync(certificates.keyFile),
+    }),
     signal: AbortSignal.timeout(timeoutMs),
   };
   return await new Promise((resolve, reject) => {
-    const request = httpRequest(options);
+    const request = (certificates ? httpsRequest : httpRequest)(options);
     request.on('error', reject);
     request.on('response', (response) => {
       text(response).then((answer) => {

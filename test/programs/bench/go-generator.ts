@@ -19,10 +19,14 @@ const START_MS = 60_000;
 /** Polling interval for that start. */
 const POLL_MS = 300;
 
-/** Clients that repeat one operation. main.go lists the operations. */
+/** Clients that repeat one operation, by default in a closed loop. main.go lists the operations. */
 export type GoLoad = {
   readonly op: string;
   readonly clientCount: number;
+  /** Gives the load a connection of its own, to this member. */
+  readonly slot?: number;
+  /** The rate of all clients together, while their operations end in time. */
+  readonly perSecond?: number;
   readonly prefix?: string;
   readonly keyCount?: number;
   readonly valueBytes?: number;
@@ -36,7 +40,7 @@ export type GoLoad = {
 /** Loads that share connections. */
 export type GoJob = {
   /** The only member to connect to. By default, requests are spread over all. */
-  readonly slot?: number;
+  readonly slot?: number | undefined;
   readonly connectionCount: number;
   readonly loads: readonly GoLoad[];
 };
@@ -53,6 +57,14 @@ export const LIST = { prefix: 'list/', keyCount: 5_000, valueBytes: 2_048 } as c
 export const QUIET: readonly GoLoad[] = ['put', 'get', 'keep-alive'].map((op) => {
   return { op, clientCount: 1, prefix: KUBERNETES_LEASES_PREFIX, keyCount: 1, pauseMs: 20 };
 });
+
+/**
+ * Returns the traffic of a control plane (kubernetes.go), which must be the first load of its job.
+ * It opens its own connections, and needs at least as many nodes as clients.
+ */
+export function kubernetes(nodeCount: number): GoLoad {
+  return { op: 'kubernetes', clientCount: 90, keyCount: nodeCount };
+}
 
 /** Builds a folder's Go program. Returns its path, or undefined if Go or a library is missing. */
 export async function buildProgram(bench: Bench, folder: string): Promise<string | undefined> {
@@ -71,11 +83,15 @@ export async function buildGenerator(bench: Bench): Promise<RunGo | undefined> {
   const program = await buildProgram(bench, 'go-client');
   if (program === undefined) return undefined;
   const { keyCount, valueBytes } = bench.options;
-  return async ({ etcdPorts }, { slot, connectionCount, loads: given }, windowMs) => {
-    const ports = slot === undefined ? etcdPorts : [etcdPorts[slot]];
-    const endpoints = ports.map((port) => `127.0.0.1:${port}`);
-    const loads = given.map((load) => ({ prefix: 'go/', keyCount, valueBytes, ...load }));
-    const job = JSON.stringify({ endpoints, connectionCount, windowMs, loads });
+  return async ({ etcdPorts, system }, { slot, connectionCount, loads: given }, windowMs) => {
+    const all = etcdPorts.map((port) => `127.0.0.1:${port}`);
+    const endpoints = slot === undefined ? all : [all[slot]];
+    const loads = given.map((load) => {
+      const endpoint = load.slot === undefined ? undefined : all[load.slot];
+      return { prefix: 'go/', keyCount, valueBytes, endpoint, ...load };
+    });
+    const tls = system.certificates;
+    const job = JSON.stringify({ endpoints, tls, connectionCount, windowMs, loads });
     const limits = { timeout: windowMs + 60_000, maxBuffer: 2 ** 28 };
     const running = run(program, [job], limits);
     // With the option `signal`, execFile would ignore `killSignal`.
@@ -104,7 +120,6 @@ export async function gatewayServes(port: number): Promise<void> {
 
 /** Fills a new cluster, and warms its members up. */
 export async function warmUp({ options }: Bench, runGo: RunGo, cluster: Cluster): Promise<void> {
-  await Promise.all(cluster.etcdPorts.map(gatewayServes));
   const loads = [
     { op: 'put', clientCount: 500 },
     { op: 'list', clientCount: 0, ...LIST },

@@ -13,6 +13,7 @@ import { measureChurn } from './churn.ts';
 import { Cluster } from './cluster.ts';
 import { measureBackupCost, measureBackupMemory } from './continuous-backup.ts';
 import { measureDefragment } from './defragment.ts';
+import { measureDeopts } from './deopts.ts';
 import { measureDistance } from './distance.ts';
 import { createEtcd } from './etcd.ts';
 import { measureFailover } from './failover.ts';
@@ -125,6 +126,7 @@ async function measureAll(bench: Bench): Promise<void> {
   const { parts } = bench.options;
   if (parts.has('operations')) console.log(await measureOperations(bench));
   if (parts.has('distance')) await measureDistance(bench);
+  if (parts.has('deopts')) console.log(await measureDeopts(bench));
   if (parts.has('continuous-backup')) console.log(await measureBackupCost(bench));
   if (parts.has('backup-memory')) console.log(await measureBackupMemory(bench));
   if (parts.has('migration')) console.log(await measureMigration(bench));

@@ -1,6 +1,7 @@
 /** Parses the benchmark's command line. */
 
 import { tmpdir } from 'node:os';
+import { matchesGlob } from 'node:path';
 import { parseArgs } from 'node:util';
 import { findEtcds, type Installation } from './etcd.ts';
 import type { SystemName } from './wires.ts';
@@ -17,6 +18,7 @@ export const PARTS = [
   'restart',
   'operations',
   'distance',
+  'deopts',
   'many-watches',
   'scattered',
   'defragment',
@@ -34,6 +36,7 @@ export type Part = (typeof PARTS)[number];
 const ASKED_PARTS: ReadonlySet<Part> = new Set([
   'operations',
   'distance',
+  'deopts',
   'many-watches',
   'scattered',
   'continuous-backup',
@@ -71,6 +74,13 @@ export const USAGE = `usage: node test/programs/bench/main.ts [options]
   --size=COUNT          Run each operation at this size, instead of its own two sizes
   --seed=NUMBER         Seed of the operations' keys and values (default: 1)
   --round-trip-ms=COUNT Round trip between members for the part distance (default: 20)
+  --disk-ms=COUNT       Time of one disk write for the part distance, whose members then each get
+                        an ext4 in memory; needs root, FUSE and loop devices (default: use --dir)
+  --rows=GLOB,...       Rows of the parts go-client and distance (default: all); a name that
+                        matches none lists them
+  --plaintext           Run the parts go-client, distance and deopts without mTLS
+  --warmup-s=COUNT      Seconds of warm-up with Kubernetes' traffic (default: 30, and 60 for the
+                        part deopts)
   --binary=PATH         Measure this kvorum binary instead of running src/main.ts with node
   --baseline=PATH       Also measure this kvorum binary, interleaved, in its own column
   --dir=PATH            Where to create the data directories (default: ${tmpdir()})
@@ -90,6 +100,10 @@ const FLAGS = {
   size: { type: 'string' },
   seed: { type: 'string', default: '1' },
   'round-trip-ms': { type: 'string', default: '20' },
+  'disk-ms': { type: 'string' },
+  rows: { type: 'string', default: '*' },
+  plaintext: { type: 'boolean', default: false },
+  'warmup-s': { type: 'string' },
   system: { type: 'string', default: 'both' },
   etcd: { type: 'string', default: 'etcd' },
   binary: { type: 'string' },
@@ -126,7 +140,18 @@ export type OperationsOptions = {
 /** The options of the part `distance`. */
 export type DistanceOptions = {
   readonly roundTripMs: number;
+  /** The time of one write to a simulated disk, or undefined for the real disk. */
+  readonly diskMs: number | undefined;
   readonly warmupMs: number;
+  readonly windowMs: number;
+};
+
+/** The options of Kubernetes' traffic. */
+export type KubernetesOptions = {
+  /** The part `distance` has its own. */
+  readonly nodeCount: number;
+  readonly warmupMs: number;
+  /** One interval between compactions. */
   readonly windowMs: number;
 };
 
@@ -148,6 +173,9 @@ export type Options = {
   readonly baseline: string | undefined;
   readonly directory: string;
   readonly profileDirectory: string | undefined;
+  /** Globs for the names of the rows of the parts `go-client` and `distance`. */
+  readonly rowPatterns: readonly string[];
+  readonly isPlaintext: boolean;
   readonly keyCount: number;
   readonly valueBytes: number;
   readonly warmupMs: number;
@@ -170,6 +198,8 @@ export type Options = {
   readonly largeStore: LargeStoreOptions;
   readonly operations: OperationsOptions;
   readonly distance: DistanceOptions;
+  readonly kubernetes: KubernetesOptions;
+  readonly deopts: { readonly warmupMs: number; readonly windowMs: number };
   readonly tenants: TenantsOptions;
 };
 
@@ -180,7 +210,7 @@ export type Options = {
  * @throws Error if an option is invalid
  */
 export function readOptions(args: string[]): Options | undefined {
-  const { values } = parseArgs({ args, options: FLAGS });
+  const values = parseFlags(args);
   if (values.help) return undefined;
   const { quick } = values;
   const size = values.size === undefined ? undefined : readCount('size', values.size);
@@ -198,6 +228,8 @@ export function readOptions(args: string[]): Options | undefined {
     baseline: values.baseline,
     directory: values.dir,
     profileDirectory: values.profile,
+    rowPatterns: values.rows.split(','),
+    isPlaintext: values.plaintext,
     keyCount: 100_000,
     valueBytes: 256,
     warmupMs: quick ? 500 : 1_000,
@@ -227,17 +259,57 @@ export function readOptions(args: string[]): Options | undefined {
       windowMs: quick ? 20 : 60,
       windowCount: readCount('windows', values.windows ?? (quick ? '1' : '4')),
     },
-    distance: {
-      roundTripMs: readCount('round-trip-ms', values['round-trip-ms']),
-      warmupMs: quick ? 500 : 8_000,
-      windowMs: quick ? 300 : 1_000,
-    },
+    ...readTrafficOptions(values),
     tenants: {
       count: quick ? 10 : 100,
       warmupMs: quick ? 1_000 : 60_000,
       windowMs: quick ? 5_000 : 20_000,
     },
   };
+}
+
+function parseFlags(args: string[]) {
+  return parseArgs({ args, options: FLAGS }).values;
+}
+
+function readTrafficOptions(
+  values: ReturnType<typeof parseFlags>,
+): Pick<Options, 'distance' | 'kubernetes' | 'deopts'> {
+  const { quick, 'disk-ms': diskMs, 'warmup-s': warmupSeconds } = values;
+  const warmupMs = (seconds: string): number =>
+    1_000 * readCount('warmup-s', warmupSeconds ?? (quick ? '1' : seconds));
+  return {
+    distance: {
+      roundTripMs: readCount('round-trip-ms', values['round-trip-ms']),
+      diskMs: diskMs === undefined ? undefined : readCount('disk-ms', diskMs),
+      warmupMs: quick ? 500 : 8_000,
+      windowMs: quick ? 300 : 1_000,
+    },
+    kubernetes: {
+      nodeCount: quick ? 100 : 1_000,
+      warmupMs: warmupMs('30'),
+      windowMs: quick ? 1_500 : 5_000,
+    },
+    deopts: { warmupMs: warmupMs('60'), windowMs: quick ? 2_000 : 10_000 },
+  };
+}
+
+/**
+ * Returns the rows of a part that `--rows` selects, in their own order.
+ *
+ * @throws Error if a glob matches no row
+ */
+export function selectRows<T extends { readonly name: string }>(
+  { rowPatterns }: Options,
+  part: Part,
+  rows: readonly T[],
+): T[] {
+  const names = rows.map(({ name }) => name);
+  const unknown = rowPatterns.find((glob) => !names.some((name) => matchesGlob(name, glob)));
+  if (unknown !== undefined) {
+    throw new Error(`--rows=${unknown}: the part ${part} has the rows ${names.join(', ')}`);
+  }
+  return rows.filter(({ name }) => rowPatterns.some((glob) => matchesGlob(name, glob)));
 }
 
 function readChoices<T extends string>(option: string, list: string, choices: readonly T[]): T[] {

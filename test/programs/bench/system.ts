@@ -1,6 +1,7 @@
 /** The interface through which the benchmark starts and polls a system. */
 
 import { join } from 'node:path';
+import type { Certificates } from './certificates.ts';
 import type { SystemName } from './wires.ts';
 
 /** The directory and ports of a cluster's nodes. */
@@ -31,6 +32,8 @@ export type NodeState = {
 /** One of the compared systems. */
 export type System = {
   readonly name: SystemName;
+  /** What a client needs if the nodes require mTLS. */
+  readonly certificates?: Certificates;
   /** Writes the files that all nodes share. Called once, before the first start. */
   readonly prepare: (layout: Layout) => void;
   readonly command: (layout: Layout, slot: number) => Command;

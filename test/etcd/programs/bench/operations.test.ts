@@ -1,26 +1,18 @@
 import { chmodSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { Child } from '../../../support/child.ts';
 import { SHELL_COMMAND } from '../../../support/program.ts';
 import { skipFileWithout } from '../../../support/requirements.ts';
-import { ROOT } from '../../../support/runner/suites.ts';
+import { runBench } from '../../../support/run-bench.ts';
 
 skipFileWithout('go');
-
-const MAIN = join(ROOT, 'test/programs/bench/main.ts');
 
 /** Runs the part at a tiny size. kvorum starts through a script that begins with `prelude`. */
 function bench(t, prelude, ...args) {
   const script = `#!/bin/sh\n${prelude}\nexec ${SHELL_COMMAND} "$@"\n`;
   const binary = join(t.testdir({ kvorum: script }), 'kvorum');
   chmodSync(binary, 0o755);
-  const part = ['--only=operations', '--system=kvorum', '--quick', '--size=3'];
-  const command = [process.execPath, MAIN, ...part, `--binary=${binary}`, ...args];
-  const child = new Child(command, { timeoutMs: 280_000 });
-  // SIGKILL would leave the benchmark's members running.
-  t.teardown(() => child.stop('SIGTERM'));
-  return child.outcome();
+  return runBench(t, ['--only=operations', '--size=3', `--binary=${binary}`, ...args]);
 }
 
 t.test('every operation of the benchmark gives the right result', async (t) => {

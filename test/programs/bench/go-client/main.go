@@ -1,4 +1,4 @@
-// Closed-loop loads on etcd's Go client, for go-generator.ts. The only argument is a job in JSON.
+// Loads on etcd's Go client, for go-generator.ts. The only argument is a job in JSON.
 // The result is one line of JSON, with the figures of each load.
 package main
 
@@ -19,6 +19,7 @@ import (
 	"go.etcd.io/etcd/clientv3"
 	"go.etcd.io/etcd/clientv3/concurrency"
 	pb "go.etcd.io/etcd/etcdserver/etcdserverpb"
+	"go.etcd.io/etcd/pkg/transport"
 	"google.golang.org/grpc"
 )
 
@@ -37,16 +38,18 @@ var background = context.Background()
 
 var job struct {
 	Endpoints       []string
+	TLS             *struct{ CaFile, CertFile, KeyFile string }
 	ConnectionCount int
 	WindowMs        time.Duration
 	Loads           []*load
 }
 
 type load struct {
-	Op, Prefix                        string
+	Op, Prefix, Endpoint              string
 	ClientCount, KeyCount, ValueBytes int
 	PauseMs, JitterMs                 time.Duration
 	OperationCount                    int64
+	PerSecond                         float64
 
 	begunCount              atomic.Int64
 	mutex                   sync.Mutex
@@ -61,11 +64,22 @@ func must(err error) {
 	}
 }
 
-func connect(endpoints ...string) *clientv3.Client {
-	client, err := clientv3.New(clientv3.Config{Endpoints: endpoints})
+func newClient(endpoints ...string) *clientv3.Client {
+	config := clientv3.Config{Endpoints: endpoints}
+	var err error
+	if files := job.TLS; files != nil {
+		config.TLS, err = transport.TLSInfo{TrustedCAFile: files.CaFile, CertFile: files.CertFile, KeyFile: files.KeyFile}.ClientConfig()
+		must(err)
+	}
+	client, err := clientv3.New(config)
 	must(err)
+	return client
+}
+
+func connect(endpoints ...string) *clientv3.Client {
+	client := newClient(endpoints...)
 	// The client connects at its first request.
-	_, err = client.Get(background, "go")
+	_, err := client.Get(background, "go")
 	must(err)
 	return client
 }
@@ -217,8 +231,7 @@ func (l *load) readWhole(client *clientv3.Client) error {
 // Lives the life of a short-lived client, on a connection of its own. It holds a lease, watches and
 // a lock, writes and lists its keys, and disconnects. Unless it is tidy, its lease has to expire.
 func (l *load) visit(endpoint string, isTidy bool) error {
-	client, err := clientv3.New(clientv3.Config{Endpoints: []string{endpoint}})
-	must(err)
+	client := newClient(endpoint)
 	defer client.Close()
 	session, err := concurrency.NewSession(client, concurrency.WithTTL(visitTTLSeconds))
 	if err != nil {
@@ -246,6 +259,38 @@ func (l *load) visit(endpoint string, isTidy bool) error {
 // Returns whether a client may begin another operation. Without a count, only the window ends a load.
 func (l *load) mayBegin(window context.Context) bool {
 	return window.Err() == nil && (l.OperationCount == 0 || l.begunCount.Add(1) <= l.OperationCount)
+}
+
+// At a given rate, each client has one operation per interval, at a random time within it.
+func (l *load) awaitSchedule(began time.Time, doneCount int) {
+	if l.PerSecond > 0 {
+		seconds := (float64(doneCount) + rand.Float64()) * float64(l.ClientCount) / l.PerSecond
+		time.Sleep(time.Until(began.Add(time.Duration(seconds * float64(time.Second)))))
+	}
+}
+
+// Prepares the data and the connections. Returns the operation of each client.
+func (l *load) prepare(connections []*clientv3.Client, window context.Context) (operations []func(time.Time)) {
+	if l.Endpoint != "" {
+		connections = []*clientv3.Client{connect(l.Endpoint)}
+	}
+	switch l.Op {
+	case "list", "range":
+		l.fill(connections[0])
+	case "kubernetes":
+		startAPIServers(l.KeyCount)
+	}
+	for number := 0; number < l.ClientCount; number++ {
+		if client := number; l.Op == "kubernetes" {
+			operations = append(operations, func(now time.Time) {
+				must(l.requestAsAPIServer(client))
+				l.record(now, nil)
+			})
+		} else {
+			operations = append(operations, l.operation(connections[client%len(connections)], window))
+		}
+	}
+	return operations
 }
 
 func (l *load) pause() time.Duration {
@@ -293,25 +338,33 @@ func main() {
 	work := func(l *load, operation func(time.Time)) {
 		defer clients.Done()
 		<-start
-		for ; l.mayBegin(window); time.Sleep(l.pause()) {
+		for doneCount := 0; ; doneCount++ {
+			if l.awaitSchedule(began, doneCount); !l.mayBegin(window) {
+				break
+			}
 			operation(time.Now())
+			time.Sleep(l.pause())
 		}
 		l.mutex.Lock()
 		defer l.mutex.Unlock()
 		l.elapsed = time.Since(began)
 	}
 	for _, l := range job.Loads {
-		if l.Op == "list" || l.Op == "range" {
-			l.fill(connections[0])
-		}
-		for number := 0; number < l.ClientCount; number++ {
+		for _, operation := range l.prepare(connections, window) {
 			clients.Add(1)
-			go work(l, l.operation(connections[number%len(connections)], window))
+			go work(l, operation)
 		}
 	}
 	began = time.Now()
 	time.AfterFunc(job.WindowMs*time.Millisecond, end)
 	close(start)
+	if first := job.Loads[0]; first.Op == "kubernetes" {
+		go compactPeriodically(window)
+		clients.Wait()
+		// A request is complete when the watches have delivered it.
+		awaitWatches()
+		first.elapsed = time.Since(began)
+	}
 	clients.Wait()
 	var results []map[string]float64
 	for _, l := range job.Loads {
