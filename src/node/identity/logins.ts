@@ -1,11 +1,12 @@
 /**
  * Verifies passwords. A successful login is cached, so that the next one costs an HMAC instead of
  * bcrypt. The cache is in memory only, uses a random per-process key, and is valid until the user's
- * password changes.
+ * password changes. A storm of equal logins waits for the first one, outside the queue's limits.
  *
  * Invariant: while a lane (one user at one origin) has a check pending or is backing off, its other
  * logins bypass the cache. Otherwise guesses would be free, and an attacker could distinguish the
- * correct one from the rejected ones.
+ * correct one from the rejected ones. For the same reason, logins wait for the first only until the
+ * lane has seen another password.
  *
  * Limit: at most USERS_MAX logins are cached, one per user. The oldest is evicted first.
  */
@@ -32,14 +33,22 @@ export type Login = { readonly user: string; readonly password: string; readonly
 /** Receives the error that rejects a login, or 0 on success. */
 export type LoginCallback = (rejection: ErrorCode | 0) => void;
 
+/** A lane with logins that are being checked. */
+type Pending = {
+  count: number;
+  /** The digest of the password that all of them have; undefined once that is not so. */
+  mac: Buffer | undefined;
+  /** The equal logins that wait for the result of the first. */
+  readonly waiting: LoginCallback[];
+};
+
 /** A node's password verifier. */
 export class Logins {
   readonly #options: LoginsOptions;
   readonly #lanes: LoginQueue;
   readonly #key = randomBytes(32);
   readonly #cache: Map<string, { readonly hash: string; readonly mac: Buffer }> = new Map();
-  /** The number of pending logins per lane. */
-  readonly #pendingCounts: Map<string, number> = new Map();
+  readonly #pending: Map<string, Pending> = new Map();
   /** A dummy hash for unknown users, so that timing does not reveal whether a user exists. */
   readonly #dummyHash: string;
 
@@ -61,15 +70,28 @@ export class Logins {
     const { user, password, origin } = login;
     if (Buffer.byteLength(password) > PASSWORD_BYTES_MAX) return settle(ErrorCode.PasswordTooLong);
     const lane = laneOf(user, origin);
-    const pendingCount = this.#pendingCounts.get(lane) ?? 0;
-    const isFree = pendingCount === 0 && !this.#lanes.isBackingOff(lane);
-    if (isFree && this.#isCached(user, password)) return settle(0);
-    this.#pendingCounts.set(lane, pendingCount + 1);
+    const pending = this.#pending.get(lane);
+    const isBackingOff = this.#lanes.isBackingOff(lane);
+    if (pending === undefined && !isBackingOff && this.#isCached(user, password)) return settle(0);
+    const mac = this.#macOf(password, '');
+    if (pending?.mac !== undefined && !isBackingOff && timingSafeEqual(pending.mac, mac)) {
+      // A right password is cached by then, and a wrong one gets a check of its own.
+      pending.waiting.push((rejection) => {
+        const isChecked = rejection === 0 || rejection === ErrorCode.AuthFailed;
+        if (isChecked) this.check(login, catchUp, settle);
+        else settle(rejection);
+      });
+      return;
+    }
+    const own = pending ?? { count: 0, mac, waiting: [] };
+    if (pending !== undefined) pending.mac = undefined;
+    own.count += 1;
+    this.#pending.set(lane, own);
     const end: LoginCallback = (rejection) => {
-      const left = (this.#pendingCounts.get(lane) ?? 1) - 1;
-      if (left === 0) this.#pendingCounts.delete(lane);
-      else this.#pendingCounts.set(lane, left);
+      own.count -= 1;
+      if (own.count === 0) this.#pending.delete(lane);
       settle(rejection);
+      if (pending === undefined) for (const resume of own.waiting.splice(0)) resume(rejection);
     };
     catchUp((rejection) => (rejection === 0 ? this.#queue(login, end) : end(rejection)));
   }

@@ -1,5 +1,6 @@
 /** Password checks: correct logins are cached, and wrong ones are rate-limited. */
 
+import { setImmediate as nextIteration } from 'node:timers/promises';
 import t from 'tap';
 import { ErrorCode } from '../../../../include/rpc.ts';
 import {
@@ -84,6 +85,55 @@ t.test('the login cache does not speed up password guessing', async (t) => {
   for (let count = 0; count < 4; count += 1) await check('ann', `${count}`, '10.0.0.3');
   guess('geheim', '10.0.0.3');
   t.equal(told.length, 1, 'the cache does not bypass the backoff');
+});
+
+t.test('a storm of equal logins shares one check, and none is rejected', async (t) => {
+  const { seen, check } = create({ ann: 'geheim' });
+  const results = await Promise.all(Array.from({ length: 2_000 }, () => check('ann', 'geheim')));
+  t.strictSame([new Set(results), seen.checks], [new Set([0]), 1]);
+});
+
+t.test('equal wrong passwords are each checked, and fill the queue', async (t) => {
+  const { seen, logins } = create({ ann: 'geheim' });
+  const results = [];
+  for (let count = 0; count < 200; count += 1) {
+    const login = { user: 'ann', password: 'wrong', origin: HOME };
+    logins.check(
+      login,
+      (then) => then(0),
+      (rejection) => results.push(rejection),
+    );
+  }
+  await nextIteration();
+  const counts = Map.groupBy(results, (rejection) => rejection);
+  t.equal(seen.checks, 4, 'then the lane backs off');
+  t.equal(counts.get(ErrorCode.AuthFailed).length, 4);
+  t.equal(counts.get(ErrorCode.TooManyRequests).length, 200 - 4 - LOGINS_PER_ORIGIN_MAX);
+});
+
+t.test("a full queue does not reveal the password of another client's login", async (t) => {
+  const { check } = create({ ann: 'geheim' });
+  const first = check('ann', 'geheim');
+  for (let count = 0; count < LOGINS_PER_ORIGIN_MAX; count += 1) void check('ann', `${count}`);
+  const guesses = [check('ann', 'wrong'), check('ann', 'geheim')];
+  t.strictSame(await Promise.all(guesses), [ErrorCode.TooManyRequests, ErrorCode.TooManyRequests]);
+  t.equal(await first, 0);
+});
+
+t.test('equal logins fail together if the member cannot catch up', async (t) => {
+  const { logins } = create({ ann: 'geheim' });
+  const catchUps = [];
+  const results = [];
+  for (let count = 0; count < 3; count += 1) {
+    const login = { user: 'ann', password: 'geheim', origin: HOME };
+    logins.check(
+      login,
+      (then) => catchUps.push(then),
+      (rejection) => results.push(rejection),
+    );
+  }
+  catchUps[0](ErrorCode.NoLeader);
+  t.strictSame(results, Array(3).fill(ErrorCode.NoLeader));
 });
 
 t.test('an unknown user costs the same hash check as a known one', async (t) => {
