@@ -113,6 +113,7 @@ function checkSbom(t: Test, binary: string, architecture: string): void {
     ...(['node', 'preact', 'buffer'] as const).map((name) => `${name}@${devDependencies[name]}`),
     `openssl@${process.versions.openssl}`,
     `@lmdb/lmdb-linux-${architecture}@${dependencies.lmdb}`,
+    `@node-rs/crc32-linux-${architecture}-gnu@${dependencies['@node-rs/crc32']}`,
     `koffi@${optionalDependencies.koffi}`,
     `@koromix/koffi-linux-${architecture}@${optionalDependencies.koffi}`,
   ];
