@@ -46,6 +46,13 @@ for (const [name, id, host] of [
   });
 }
 
+const STOPPED = { event: 'member stopped serving', conflict: 'rival' };
+
+/** Returns the line in which a member logs that it stops or waits. */
+function untilHeld({ cluster }: Operator, id: number) {
+  return cluster.node(id).waitFor(({ event }) => /^(member stopped|not founding)/.test(event));
+}
+
 /** Saves the file of an unrelated cluster as `saved`. */
 async function saveUnrelated(t, operator: Operator): Promise<void> {
   const other = await startOperated(t);
@@ -53,29 +60,59 @@ async function saveUnrelated(t, operator: Operator): Promise<void> {
   copyFileSync(join(other.cluster.directory, 'saved'), join(operator.cluster.directory, 'saved'));
 }
 
-for (const source of ['its own', "another cluster's", 'no']) {
-  t.test(
-    `a member with ${source} file waits beside a working majority, until that is gone`,
-    async (t) => {
-      const operator = await startOperated(t);
-      const { cluster } = operator;
-      if (source === "another cluster's") await saveUnrelated(t, operator);
-      else await operator.save('saved');
-      const start = await restoreAlone(operator, 2);
-      if (source === 'no') rmSync(operator.directory(2), { recursive: true });
-      await operator.put('later', [0, 1]);
+for (const source of ['its own', "another cluster's"]) {
+  t.test(`a sole member with ${source} file stops beside a working majority`, async (t) => {
+    const operator = await startOperated(t);
+    const { cluster } = operator;
+    if (source === 'its own') await operator.save('saved');
+    else await saveUnrelated(t, operator);
+    const start = await restoreAlone(operator, 2);
+    await operator.put('later', [0, 1]);
 
-      await cluster.startWith(2, start);
-      await cluster.node(2).logged('not founding a new cluster');
-      t.match(cluster.node(2).output, /another cluster has a working majority, whose node [01] /);
-      await operator.checkRefuses(2);
-      await operator.put('afterwards', [0, 1]);
+    await cluster.startWith(2, start);
+    t.match(await untilHeld(operator, 2), STOPPED);
+    await operator.checkRefuses(2);
 
-      await operator.kill(0, 1);
-      await operator.put('alone', [2]);
-    },
-  );
+    await operator.kill(1, 2);
+    await cluster.startWith(2, start);
+    t.match(await untilHeld(operator, 2), STOPPED, 'also once the majority is down');
+    await operator.start(1);
+    await operator.follow((await operator.diagnose(...operator.everyEndpoint)).options[0]);
+    await operator.checkServes('later');
+  });
 }
+
+t.test(
+  'a sole member without data waits beside a working majority, until that is gone',
+  async (t) => {
+    const operator = await startOperated(t);
+    const { cluster } = operator;
+    await operator.save('saved');
+    const start = await restoreAlone(operator, 2);
+    rmSync(operator.directory(2), { recursive: true });
+    await operator.put('later', [0, 1]);
+
+    await cluster.startWith(2, start);
+    await cluster.node(2).logged('not founding a new cluster');
+    t.match(cluster.node(2).output, /another cluster has a working majority, whose node [01] /);
+    await operator.checkRefuses(2);
+    await operator.put('afterwards', [0, 1]);
+
+    await operator.kill(0, 1);
+    await operator.put('alone', [2]);
+  },
+);
+
+t.test('a sole member that is restored just after its majority was stopped begins', async (t) => {
+  const operator = await startOperated(t);
+  const { cluster } = operator;
+  await operator.save('saved');
+  const start = await restoreAlone(operator, 2);
+  await operator.kill(1);
+  await cluster.startWith(2, start);
+  t.equal(await operator.get(2), 'old');
+  t.match(await cluster.node(0).ended, { code: ServerExitCode.Removed });
+});
 
 t.test('a restore that was tried at another address does not stop the majority', async (t) => {
   const operator = await startOperated(t);
@@ -90,7 +127,7 @@ t.test('a restore that was tried at another address does not stop the majority',
   await operator.put('later', [0, 1]);
 
   await cluster.startWith(2, start);
-  await cluster.node(2).logged('not founding a new cluster');
+  t.match(await untilHeld(operator, 2), STOPPED);
   await operator.checkRefuses(2);
   t.equal(await operator.get(0), 'later');
 });

@@ -62,7 +62,12 @@ export function relationTo(raft: core.Raft, peer: NodeId): Relation {
 
 /** Returns whether this member has a leader, and reaches a majority of the voters. */
 export function hasMajority(raft: core.Raft, peers: readonly PeerStatus[]): boolean {
+  return raft.leader !== NO_NODE && reachesMajority(raft, peers);
+}
+
+/** Returns whether this member and those of the peers that are online are a majority. */
+export function reachesMajority(raft: core.Raft, peers: readonly PeerStatus[]): boolean {
   const isOnline = (id: NodeId): boolean =>
     id === raft.id || peers.some((peer) => peer.id === id && peer.isOnline);
-  return raft.leader !== NO_NODE && isMajorityIn(raft.configuration, isOnline);
+  return isMajorityIn(raft.configuration, isOnline);
 }

@@ -35,7 +35,7 @@ import { wasRemoved } from '../peers/roster.ts';
 import type { Transport } from '../peers/transport.ts';
 import * as core from '../raft/raft.ts';
 import { foreignError, stoppedError } from './conflicts.ts';
-import { committedConfiguration } from './evidence.ts';
+import { committedConfiguration, reachesMajority } from './evidence.ts';
 import {
   areForeign,
   arePositionsComparable,
@@ -53,7 +53,7 @@ import {
 } from './own-incarnation.ts';
 import { hasBypassedChange, Position, positionOf } from './positions.ts';
 import type { TenureClock } from './tenure.ts';
-import { areOfDifferentClusters, mustWaitFor } from './verdict.ts';
+import { areOfDifferentClusters, mustStopFor, mustWaitFor, type Votes } from './verdict.ts';
 import { WAITS } from './waits.ts';
 
 /** Election timeouts without a leader after which a member that is not admitted logs why. */
@@ -151,12 +151,14 @@ export class IncarnationGuard {
     return introductionTo(peer, raft, this.#own, { evidence, ids, tenure });
   }
 
-  /** Holds this member back if a node of another cluster has dialled it, and that cluster works. */
+  /** Keeps this member from beginning if a node of another, working cluster has dialled it. */
   noteCaller(peer: NodeId, theirs: Introduction, address: string): void {
     const { firstElection } = this.#options;
-    if (firstElection.isBeginning && mustWaitFor(this.introduce(peer), theirs)) {
-      firstElection.holdBack(peer, address);
-    }
+    if (!firstElection.isBeginning) return;
+    const own = this.introduce(peer);
+    if (mustStopFor(own, theirs, this.#votes)) {
+      this.#stop({ kind: ConflictKind.Rival, peer, history: theirs.cluster });
+    } else if (mustWaitFor(own, theirs)) firstElection.holdBack(peer, address);
   }
 
   /**
@@ -314,6 +316,12 @@ export class IncarnationGuard {
 
   get #own(): OwnIncarnation {
     return this.#options.standing.own;
+  }
+
+  get #votes(): Votes {
+    const { raft, transport } = this.#options;
+    if (reachesMajority(raft, [])) return 'own';
+    return reachesMajority(raft, transport.peers()) ? 'peers' : 'too-few';
   }
 
   #learnFrom(peer: Introduction): void {

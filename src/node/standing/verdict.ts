@@ -102,6 +102,26 @@ export function mustWaitFor(own: Introduction, peer: Introduction): boolean {
   return tenureOf(own).origin !== 'forced' && hasKeptWorking(peer, own);
 }
 
+/** Whose votes a member can get now: enough with its own, enough with its peers', or too few. */
+export type Votes = 'own' | 'peers' | 'too-few';
+
+/**
+ * Returns whether a member that is beginning must stop instead of waiting for this caller. If it
+ * has the votes, only a timeout keeps it from serving older data, so one reboot among the caller's
+ * members would start it. Members that are restored one by one get the votes only as the old
+ * majority ends.
+ */
+export function mustStopFor(own: Introduction, peer: Introduction, votes: Votes): boolean {
+  const { hasMajority, relation } = peer.evidence;
+  // A cluster reports its work for some seconds after its majority was stopped for the restore.
+  const isContested = hasMajority && relation === Relation.Listed && mustWaitFor(own, peer);
+  const isChosen = tenureOf(own).origin === 'restored' && own.evidence.isManual && !own.isRejoining;
+  if (!isContested || !isChosen) return false;
+  if (descendsFrom(own, peer)) return votes !== 'too-few';
+  // Its peers may elect a leader for it, and an unrelated cluster must not cost that one a member.
+  return votes === 'own' && !own.evidence.isBlank && !descendsFrom(peer, own);
+}
+
 /** Returns whether the history of `one` was forced or restored from that of `other`. */
 export function descendsFrom(one: Introduction, other: Introduction): boolean {
   return one.cluster !== other.cluster && isLater(compareDescent(copyOf(one), copyOf(other)));
@@ -169,7 +189,7 @@ function isUncontested(own: Introduction, peer: Introduction): boolean {
   return peer.evidence.relation === Relation.Unknown || own.evidence.isStopped;
 }
 
-/** It serves nothing without a leader, and mustWaitFor says when it may elect one. */
+/** It serves nothing without a leader. mustWaitFor and mustStopFor say if it may elect one. */
 function isUnstartedRestore(own: Introduction): boolean {
   return own.cluster === NO_INCARNATION && tenureOf(own).origin === 'restored';
 }
@@ -180,7 +200,7 @@ function isForceRefuted(own: Introduction, peer: Introduction, { stage }: Meetin
   return isNewForce && peer.evidence.hasMajority && descendsFrom(own, peer);
 }
 
-/** The counterpart of isSuperseded. A member that is only beginning waits instead. */
+/** The counterpart of isSuperseded. mustStopFor judges a member that is only beginning. */
 function isRestoreNeedless(own: Introduction, peer: Introduction, meeting: Meeting): boolean {
   const isContested = meeting.contact.startsWith('calls') && meeting.stage === 'running';
   return (

@@ -10,9 +10,9 @@ import { gauge } from '../../base/metrics.ts';
 import { CORRUPT_WAIT_REMEDY, type Fitness } from '../maintenance/fitness.ts';
 import type { FirstElection } from '../peers/first-election.ts';
 import type { Transport } from '../peers/transport.ts';
-import { isMajorityIn } from '../raft/quorum.ts';
 import * as core from '../raft/raft.ts';
 import { isBelowFloor } from '../raft/state.ts';
+import { reachesMajority } from './evidence.ts';
 import type { OwnIncarnation } from './own-incarnation.ts';
 
 /** The reasons whose text is always the same. The keys are values of the metric's label `kind`. */
@@ -112,11 +112,7 @@ function waitOf(facts: WaitFacts): Wait | undefined {
     return silence ? { kind: 'members', ...silence } : wait('founding');
   }
   if (fitness.isBarred()) return wait('corrupt');
-  const online = [
-    raft.id,
-    ...transport.peers().flatMap(({ id, isOnline }) => (isOnline ? id : [])),
-  ];
-  if (!isMajorityIn(raft.configuration, (id) => online.includes(id))) return wait('quorum');
+  if (!reachesMajority(raft, transport.peers())) return wait('quorum');
   // It has just rejected a message whose term is too far ahead (raft/message-filter.ts).
   if (raft.hasReportedTerm) return wait('term');
   if (isBelowFloor(raft)) return wait('entries');

@@ -1,7 +1,13 @@
 /** The two promises of recovery, for every meeting of two histories that can occur. */
 
 import t from 'tap';
-import { judgeRival, mustWaitFor, RULES, Verdict } from '../../../../src/node/standing/verdict.ts';
+import {
+  judgeRival,
+  mustStopFor,
+  mustWaitFor,
+  RULES,
+  Verdict,
+} from '../../../../src/node/standing/verdict.ts';
 import { enumeratePairs } from '../../../support/node/meetings.ts';
 import { judgeAsPreviousRelease } from '../../../support/node/previous-verdict.ts';
 
@@ -10,7 +16,10 @@ const { Continue, Rejoin, Rival, Superseded } = Verdict;
 const isRestored = ({ origin }) => origin.endsWith('restored');
 const isBeginning = ({ state }) => state === 'unnumbered' || state === 'beginning';
 const verdictsOf = ({ own, peer, meetings }) => meetings.map((each) => judgeRival(own, peer, each));
-const stops = (side) => verdictsOf(side).some((verdict) => verdict !== Continue);
+const givesWay = (side) => verdictsOf(side).some((verdict) => verdict !== Continue);
+const stopsAtStart = (side, votes = side.voters === 'one' ? 'own' : 'peers') =>
+  isBeginning(side) && mustStopFor(side.own, side.peer, votes);
+const stops = (side) => givesWay(side) || stopsAtStart(side);
 const calls = ({ contact }) => contact.startsWith('calls');
 
 /**
@@ -36,9 +45,23 @@ const PROPERTIES = {
     (pair) => isProtected(pair) && isBeginning(pair.second) && pair.second.origin !== 'forced',
     ({ second }) => mustWaitFor(second.own, second.peer),
   ],
-  'a member that an operator has restored waits for its first leader, and does not stop': [
+  'a member that an operator has restored does not stop while it lacks the votes to begin': [
     ({ second }) => second.state === 'unnumbered' && second.origin === 'restored',
-    ({ second }) => !stops(second),
+    ({ second }) => !givesWay(second) && !stopsAtStart(second, 'too-few'),
+  ],
+  'it stops if it has the votes, and a majority of its ancestor has kept working': [
+    (pair) =>
+      isProtected(pair) &&
+      pair.descends &&
+      pair.first.state === 'working' &&
+      pair.first.has !== 'nothing' &&
+      isBeginning(pair.second) &&
+      pair.second.origin === 'restored',
+    ({ second }) => stopsAtStart(second),
+  ],
+  'a member that begins does not stop for a cluster that has just lost its majority': [
+    ({ first, second }) => isBeginning(second) && first.state !== 'working',
+    ({ second }) => !stopsAtStart(second),
   ],
   'it does not wait for a cluster without a majority': [
     ({ first, second }) => isBeginning(second) && !['electing', 'working'].includes(first.state),

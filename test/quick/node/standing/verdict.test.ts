@@ -5,7 +5,13 @@ import t from 'tap';
 import { Relation } from '../../../../include/node.ts';
 import { generationOf } from '../../../../src/node/standing/evidence.ts';
 import { areForeign } from '../../../../src/node/standing/introductions.ts';
-import { judgeRival, mustWaitFor, RULES, Verdict } from '../../../../src/node/standing/verdict.ts';
+import {
+  judgeRival,
+  mustStopFor,
+  mustWaitFor,
+  RULES,
+  Verdict,
+} from '../../../../src/node/standing/verdict.ts';
 import { introductionFor } from '../../../../src/rpc/codecs/introduction.ts';
 import { PLAIN_INTRODUCTION } from '../../../support/rpc/introduction.ts';
 
@@ -241,6 +247,29 @@ t.test('an empty or restored member waits for a working majority with writes', a
     ['after the majority has been down', { ...restored, ageMs: 60_000 }, serving, false],
   ]) {
     t.equal(mustWaitFor(side(0, own), side(1, peer)), waits, name);
+  }
+});
+
+t.test('a restored member stops if only a timeout would keep it from beginning', async (t) => {
+  const unrelated = { ...restored, ancestors: [] };
+  const itsCopy = { ...serving, ...forced, ancestors: [{ history: 2, index: 5 }] };
+  for (const [name, own, peer, votes, stops] of [
+    ['a sole voter', side(0, restored), serving, 'own', true],
+    ['with the file of another cluster', side(0, unrelated), serving, 'own', true],
+    ['after a trial elsewhere', side(2, { ...restored, ageMs: 900 }), serving, 'own', true],
+    ['a majority of its list', side(0, restored), serving, 'peers', true],
+    ['the first of several', side(0, restored), serving, 'too-few', false],
+    ['one of several beside an unrelated cluster', side(0, unrelated), serving, 'peers', false],
+    ['the majority was just stopped', side(0, restored), { workedMs: 5_000 }, 'own', false],
+    ['the majority has been down', side(2, { ...restored, ageMs: 9_000 }), serving, 'own', false],
+    ['it was removed', side(0, restored), { ...serving, relation: Relation.Removed }, 'own', false],
+    ['its own copy dials it', side(2, unrelated), itsCopy, 'own', false],
+    ['it may rejoin as blank', side(2, { ...unrelated, ...blank }), serving, 'own', false],
+    ['it rejoins', side(0, restored, { isRejoining: true }), serving, 'own', false],
+    ['a wiped member of a restored cluster', side(0, seeded), serving, 'own', false],
+    ['an automatic restore', side(0, automatic), serving, 'own', false],
+  ]) {
+    t.equal(mustStopFor(own, side(1, peer), votes), stops, name);
   }
 });
 

@@ -227,7 +227,7 @@ export const RECOVERY_MUTATIONS: ReadonlyMap<string, RecoveryOptions> = new Map<
       variant: { opening: 'member restored beside the majority' },
       mutationHooks: {
         started: ({ member }) => {
-          member.cluster.firstElection.holdBack = () => {};
+          member.cluster.incarnationGuard.noteCaller = () => {};
         },
       },
     },
