@@ -91,8 +91,11 @@ export function compareSources(of: History, a: Source, otherOf: History, b: Sour
 function hasGoneOn(own: History, { history, index }: Fork<string>, other: History): boolean {
   if (history !== other.id) return false;
   if (own.clusterId !== other.clusterId) {
-    // Only a restore on a minority stops for its ancestor (standing/verdict.ts).
-    return own.sources.some(({ conflict }) => conflict?.history === history);
+    // Only a restore on a minority stops or waits for its ancestor (standing/verdict.ts). One that
+    // has never had a leader would wait if it were started.
+    if (own.sources.some(({ conflict }) => conflict?.history === history)) return true;
+    const isWaiting = own.sources.some(({ running }) => running?.wait?.kind === 'majority');
+    return (isWaiting || own.id === '') && other.sources.some(isServing);
   }
   const id = own.configuration?.roster?.members[0]?.id;
   return other.sources.some((each) => each.nodeId === id && each.commitIndex > (index ?? Infinity));

@@ -287,6 +287,25 @@ t.test('a restored minority does not come before the majority that stopped it', 
   t.equal(keptFirst(undefined), SECOND, 'a manual restore does not stop, and remains the latest');
 });
 
+t.test('a restore that has not begun does not come before a cluster that serves', async (t) => {
+  const restored = { clusterId: '00000000000000c2', ancestors: [{ history: FIRST, index: 9 }] };
+  const idle = { ...restored, history: '' };
+  const wait = { kind: 'majority', reason: '', remedy: '' };
+  const running = { ...member(2, 9).running, wait };
+  const keptFirst = (...sources: Source[]): string | undefined => {
+    const { histories, advice } = diagnose({ sources, unreadable: [], caller: CALLER });
+    const { keeps } = advice.options.find((option) => option.keeps)!;
+    return histories.find(({ name }) => name === keeps)?.id;
+  };
+  const serving = [0, 1].map((id) => member(id, 30, 0));
+  t.equal(keptFirst(...serving, member(2, 9, undefined, { ...idle, running })), FIRST);
+  t.equal(keptFirst(...serving, directory(2, 9, idle)), FIRST, 'a stopped one');
+  const tried = member(2, 12, undefined, { ...restored, history: SECOND, running });
+  t.equal(keptFirst(...serving, tried), FIRST, 'one that waits after a trial');
+  const stopped = [0, 1].map((id) => directory(id, 30));
+  t.equal(keptFirst(...stopped, directory(2, 9, idle)), '', 'but before one that was stopped');
+});
+
 t.test('unseen members are started only beside a running one with the data', async (t) => {
   const textsOf = (...sources: Source[]) =>
     advise(...sources)
