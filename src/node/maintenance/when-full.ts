@@ -4,12 +4,12 @@
  * Disks and files differ, so each member judges its own room, and asks the leader for a compaction.
  * Both must have the setting. A member takes the next step only once its file shows the last one.
  *
- * A step discards at most the older half of the history. A store that is full of current values
- * thus keeps its latest revisions, which watches need in order to resume.
+ * A step aims at no more than the older half of the history, because watches need the latest
+ * revisions in order to resume. It cannot split a revision, so a large deletion takes it further.
  *
- * The cluster's history does not pay for one member's disk beyond what helps: a disk that is too
- * full for the current values asks for nothing, and only one that may stop the writes overrides the
- * backup.
+ * The cluster's history does not pay for one member beyond what helps: a member whose disk or quota
+ * is too small for the current values asks for nothing, and only a disk that may stop the writes
+ * overrides the backup.
  */
 
 import type { Store } from '../../../include/kvstore.ts';
@@ -87,7 +87,7 @@ export class RoomCompactor {
       this.#progress = { atMs: clock.nowMs(), compacted };
     }
     if (hasRoom) return;
-    if (room.limitBytes < quotaBytes && history.currentBytes >= room.limitBytes) return;
+    if (history.currentBytes >= room.limitBytes) return;
     if (compacted < store.compactRevision()) {
       if (room.share >= ROOM_URGENT_SHARE) store.hurryCompaction();
       return;

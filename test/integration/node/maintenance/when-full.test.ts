@@ -156,6 +156,23 @@ t.test(
   },
 );
 
+t.test("a follower's quota that is below the current values costs no history", async (t) => {
+  const { cluster, client, member, logged, write } = await start(t, 'compact', 10 * QUOTA_BYTES);
+  const id = await cluster.add(client, true);
+  await write(0.5);
+  await write(0.3, (slot) => `key/${slot}`);
+  await until(() => member(id).store.revision() === member().store.revision());
+  await cluster.stopNode(id);
+  const maintenance = { whenFull: 'compact', quotaBytes: 0.1 * QUOTA_BYTES };
+  await cluster.startNode(id, { maintenance });
+  await until(() => member(id).store.alarms().length === 1);
+  t.strictSame(logged('discarding history'), []);
+
+  await client.delete('key/', { prefix: true });
+  await until(() => member().store.alarms().length === 0);
+  t.equal(logged('discarding history')[0]?.member, id, 'until a compaction can help');
+});
+
 t.test('history that the backup lacks stays until writes would fail', async (t) => {
   const { member, logged, write } = await start(t, 'compact');
   const { store, background } = member();
