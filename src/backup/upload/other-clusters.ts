@@ -38,7 +38,7 @@ export async function checkTargetVacant(
   await pause(watchMsOf(latest.head));
   if ((await readHead(target, latest.id)).saveCount === latest.head.saveCount) return;
   const what = `another cluster is backing up to ${target.url}/${latest.id}, so this one does not`;
-  throw new BackupError(`${what}: ${OWN_TARGET}, or stop the other`);
+  throw new BackupError(`${what}: ${OWN_TARGET}, or stop the other and move that timeline away`);
 }
 
 /**

@@ -368,7 +368,8 @@ for (const [name, create] of Object.entries(NEWCOMERS)) {
     await site.pass(10_000);
     t.match(
       newcomer.errors.upload,
-      `another cluster is backing up to ${site.reader.target.url}/${id}`,
+      `another cluster is backing up to ${site.reader.target.url}/${id}, so this one does not: ` +
+        'give each cluster its own --backup-target, or stop the other and move that timeline away',
     );
     cluster.start();
     const { hash } = cluster.put('later');
