@@ -115,9 +115,9 @@ export class RestoreReport {
         'client and run the command again, or leave its keys out with --exclude or --only-missing';
     }
     if (gone.count > 0) {
-      yield `another client has deleted ${gone} of the backup again: stop that client, such as ` +
-        "Kubernetes' controller manager, and run the command again with a prefix that includes " +
-        "the keys' owners";
+      yield `another client has deleted ${gone} of the backup again. If they should have stayed, ` +
+        "stop that client, such as Kubernetes' controller manager, and run the command again " +
+        "with a prefix that includes the keys' owners";
     }
     if (this.#scope.prefix) return;
     const failure = `${goQuote(this.#scope.key)} is not restored, because`;

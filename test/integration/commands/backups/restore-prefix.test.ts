@@ -144,7 +144,7 @@ t.test('the restore fails if a key is deleted again, but not if its lease ends',
   t.match(await command.ended, {
     exitCode: 1,
     out: 'x "/gc/claim"\nx "/gc/pod"\n',
-    err: /has deleted 2 keys \("\/gc\/claim", "\/gc\/pod"\) of the backup again/,
+    err: /has deleted 2 keys \("\/gc\/claim", "\/gc\/pod"\) of the backup again\. If they should/,
   });
 });
 
