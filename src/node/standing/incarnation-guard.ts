@@ -153,8 +153,8 @@ export class IncarnationGuard {
 
   /** Keeps this member from beginning if a node of another, working cluster has dialled it. */
   noteCaller(peer: NodeId, theirs: Introduction, address: string): void {
-    const { firstElection } = this.#options;
-    if (!firstElection.isBeginning) return;
+    const { firstElection, standing } = this.#options;
+    if (!firstElection.isBeginning || standing.conflict !== undefined) return;
     const own = this.introduce(peer);
     if (mustStopFor(own, theirs, this.#votes)) {
       this.#stop({ kind: ConflictKind.Rival, peer, history: theirs.cluster });
