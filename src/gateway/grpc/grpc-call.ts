@@ -23,6 +23,7 @@ import type { Outbox } from '../calls/outbox.ts';
 import { PendingRequests } from '../calls/pending-requests.ts';
 import type { ConnectionIdentity } from '../calls/principal.ts';
 import { type Header, writeHeaderBlock } from '../http2/hpack.ts';
+import { SHARED_BYTES_MIN } from '../http2/output.ts';
 import type { Http2Stream, StreamListener } from '../http2/stream.ts';
 import { type Inflation, MessageInflater } from './inflation.ts';
 import { MessageReader } from './message-reader.ts';
@@ -40,9 +41,6 @@ const TRAILER_OK: Buffer = writeHeaderBlock([
 ]);
 
 const PREFIX_BYTES = 5;
-
-/** Pre-encoded fields of at least this size are written separately. Smaller ones are copied. */
-const SEPARATE_WRITE_BYTES_MIN = 512;
 
 /** Data derived from a call's headers. Most calls on a connection share one instance. */
 export type CallHead = {
@@ -137,8 +135,7 @@ export class GrpcCall implements Call, StreamListener {
     let fieldsBytes = 0;
     for (const part of fields) fieldsBytes += part.length;
     const head = framed(bytes, fieldsBytes);
-    if (fieldsBytes < SEPARATE_WRITE_BYTES_MIN)
-      return this.#stream.write(Buffer.concat([head, ...fields]));
+    if (fieldsBytes < SHARED_BYTES_MIN) return this.#stream.write(Buffer.concat([head, ...fields]));
     this.#stream.write(head);
     for (const part of fields) this.#stream.write(part);
   }

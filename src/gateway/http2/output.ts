@@ -17,8 +17,11 @@ import type { Segment, SegmentPool } from '../../rpc/frames/segment-pool.ts';
 import type { Outbox } from '../calls/outbox.ts';
 import { FRAME_HEAD_BYTES } from './frames.ts';
 
-/** Larger payloads are written by reference. Smaller ones fit in any segment. */
-const COPY_BYTES_MAX = 4 * 1024;
+/**
+ * Payloads from this size on are written by reference, so that an event for many connections is
+ * stored once. Smaller ones fit in any segment.
+ */
+export const SHARED_BYTES_MIN = 512;
 
 const NO_BYTES: Buffer = Buffer.alloc(0);
 
@@ -94,7 +97,7 @@ export class Output {
    */
   bytes(source: Buffer, whole: Buffer = source): void {
     const count = source.length;
-    if (count > COPY_BYTES_MAX) {
+    if (count >= SHARED_BYTES_MIN) {
       this.#finishPart();
       this.#parts.push(source);
       if (this.#wholes.at(-1) !== whole) this.#wholes.push(whole);

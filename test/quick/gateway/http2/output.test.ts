@@ -86,3 +86,15 @@ t.test('the end of a huge response in a socket evicts no other client', async (t
   releases[1]!();
   t.strictSame([outboxes.largestBytes, outboxes.usedBytes], [0, 100_000]);
 });
+
+t.test('a burst of small events is stored once, however many connections send it', async (t) => {
+  const outboxes = new Outboxes(new ManualClock());
+  const events = Array.from({ length: 40 }, () => Buffer.alloc(3_000));
+  for (let count = 0; count < 100; count += 1) {
+    const socket = new Writable({ writev: () => {}, write: () => {} });
+    const output = new Output(socket, new SegmentPool(), new Outbox(outboxes, () => {}));
+    for (const event of events) output.bytes(event);
+    output.flush();
+  }
+  t.equal(outboxes.usedBytes, 40 * 3_000);
+});
