@@ -21,6 +21,7 @@ import { commitDurably } from './commit.ts';
 import { checkSameFile } from './file-identity.ts';
 import { CorruptPageError, MDB_CORRUPTED } from './pages.ts';
 import { FileScrub, type Totals } from './scrub.ts';
+import { createSlabCollector } from './slab-collector.ts';
 import { joinLmdbTrees, type LmdbTrees, storedChecksum, type Tree } from './trees.ts';
 
 /** The thread's start data: the path and identity of a file that the parent thread has open. */
@@ -39,10 +40,6 @@ export type LmdbWriteReply =
 /** Initial size of the buffer for encoding a record. It grows as needed. */
 const SCRATCH_BYTES = 16 * 1024;
 
-/** Flushes that add up to this many bytes are followed by a collection, after COLLECTION_MS. */
-const COLLECTION_BYTES_MIN = 8 * 1024 * 1024;
-const COLLECTION_MS = 5_000;
-
 /** Added to this thread's nice value. Nothing waits for the thread as long as it keeps up. */
 const NICENESS = 5;
 
@@ -52,8 +49,7 @@ checkSameFile(path, identity);
 /** Times commits for a metric. Nothing that is stored depends on it. */
 const clock = createSystemClock();
 const file = joinLmdbTrees(path);
-let isCollectionDue = false;
-let uncollectedBytes = 0;
+const onFlush = createSlabCollector(clock, collectGarbage);
 let scratch = Buffer.allocUnsafeSlow(SCRATCH_BYTES);
 let scrub: FileScrub | undefined;
 /** The sum that a scrub has found, until a flush stores it. */
@@ -94,24 +90,9 @@ function lowerPriority(): void {
   }
 }
 
-/**
- * The slabs of past flushes stay allocated until this thread collects its garbage. V8 does not
- * count shared memory, and sees no reason to. A pause of this thread delays no request.
- */
-function collectLater(): void {
-  if (isCollectionDue) return;
-  isCollectionDue = true;
-  clock.after(COLLECTION_MS, () => {
-    isCollectionDue = false;
-    uncollectedBytes = 0;
-    collectGarbage();
-  });
-}
-
 /** Writes one transaction. Returns the milliseconds that its commit took. */
 function writeAll({ root, trees }: LmdbTrees, records: SharedRecords): number {
-  uncollectedBytes += records.sizeBytes;
-  if (uncollectedBytes >= COLLECTION_BYTES_MIN) collectLater();
+  onFlush(records);
   let commitBeganMs = 0;
   const scrubbed: Totals = { count: 0, sum: 0 };
   commitDurably(root, path, () => {

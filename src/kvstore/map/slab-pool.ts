@@ -23,7 +23,12 @@ export type Slab = {
 
 /** The slabs of a map that are not in use. */
 export class SlabPool {
-  readonly #free: Droppable<Slab[]> = new Droppable(() => []);
+  /** Rises whenever slabs may have been dropped. */
+  dropCount = 0;
+  readonly #free: Droppable<Slab[]> = new Droppable(() => {
+    this.dropCount += 1;
+    return [];
+  });
   /** The low-water mark of the free list, and the overlays released, since the last trim. */
   #leastFree = 0;
   #overlayCount = 0;
@@ -43,7 +48,7 @@ export class SlabPool {
     this.#overlayCount += 1;
     if (this.#overlayCount < TRIM_INTERVAL_OVERLAYS) return;
     this.#overlayCount = 0;
-    free.splice(0, this.#leastFree);
+    if (free.splice(0, this.#leastFree).length > 0) this.dropCount += 1;
     this.#leastFree = free.length;
   }
 }

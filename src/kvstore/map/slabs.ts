@@ -66,6 +66,8 @@ export type SharedRecords = {
   /** The part of that size which lies beyond the first VALUE_HEAD_BYTES of a value. */
   readonly tailBytes?: number;
   readonly slabs: readonly SharedArrayBuffer[];
+  /** While this stays the same, the slabs of earlier records are still in use or in their pool. */
+  readonly dropCount?: number;
   /** The number of words in use, per slab. */
   readonly usedWords: readonly number[];
 };
@@ -248,6 +250,7 @@ export class Records {
       deletionCount: this.#deletionCount,
       sizeBytes: this.sizeBytes,
       slabs: this.#slabs.map(({ memory }) => memory),
+      dropCount: this.#pool.dropCount,
       usedWords: [...this.#usedWords],
     };
   }
