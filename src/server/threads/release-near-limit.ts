@@ -9,12 +9,12 @@
  * therefore rests between two, and less the nearer the kernel is to killing the process.
  */
 
-import { setFlagsFromString } from 'node:v8';
+import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { BroadcastChannel, isMainThread } from 'node:worker_threads';
 import { MEMORY_LOW_BYTES } from '../../../include/memory.ts';
 import type { Clock } from '../../base/clock.ts';
 import { dropMemory } from '../../base/droppable-memory.ts';
-import { collectGarbage, onMemoryCheck } from '../../base/garbage.ts';
+import { collectGarbage, onMemoryCheck, PASSED_BYTES_STEP } from '../../base/garbage.ts';
 import { anonymousBytes } from '../../base/memory-use.ts';
 import { trimAllocator } from './trim-allocator.ts';
 
@@ -32,6 +32,12 @@ const REST_FACTOR = 4;
 
 /** This near the hard limit, there is no rest. */
 const RESTLESS_BYTES = MEMORY_LOW_BYTES / 2;
+
+/** This near the limit, each step of passed bytes is followed by a collection of young garbage. */
+export const WARY_BYTES: number = 4 * MEMORY_LOW_BYTES;
+
+/** Further from the limit, only this much growth of a thread's buffers is. */
+export const BUFFER_GROWTH_BYTES: number = 2 * PASSED_BYTES_STEP;
 
 /** The size that a process tries to stay below, and the one at which the kernel kills it. */
 export type ProcessLimits = { readonly pacedBytes: number; readonly hardBytes: number };
@@ -66,6 +72,24 @@ export function createMemoryCheck(
   };
 }
 
+/**
+ * Returns a function that says whether a step of passed bytes needs a young collection. Bytes in
+ * reused buffers leave no garbage. A needless collection is not free: if V8 is marking the heap, it
+ * finishes that in one pause, and then discards compiled code that it would have kept.
+ */
+export function createYoungCheck(
+  freeBytes: () => number,
+  bufferBytes: () => number,
+): () => boolean {
+  let leastBytes = Number.POSITIVE_INFINITY;
+  return () => {
+    const bytes = bufferBytes();
+    const isDue = bytes - leastBytes >= BUFFER_GROWTH_BYTES || freeBytes() < WARY_BYTES;
+    leastBytes = isDue ? bytes : Math.min(leastBytes, bytes);
+    return isDue;
+  };
+}
+
 /** Makes this thread follow the rule. The main thread also trims for all others. */
 export function releaseNearLimit(
   limits: ProcessLimits,
@@ -91,8 +115,12 @@ export function releaseNearLimit(
     check(neededBytes);
     trim();
   };
+  const isYoungDue = createYoungCheck(
+    () => limits.pacedBytes - anonymousBytes(),
+    () => getHeapStatistics().external_memory,
+  );
   onMemoryCheck((haveBytesPassed, neededBytes) => {
-    if (haveBytesPassed) collect('young');
+    if (haveBytesPassed && isYoungDue()) collect('young');
     check(neededBytes);
   });
 }

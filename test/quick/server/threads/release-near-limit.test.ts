@@ -10,6 +10,7 @@ import { Droppable } from '../../../../src/base/droppable-memory.ts';
 import { checkMemory, countPassedBytes, PASSED_BYTES_STEP } from '../../../../src/base/garbage.ts';
 import {
   createMemoryCheck,
+  createYoungCheck,
   releaseNearLimit,
 } from '../../../../src/server/threads/release-near-limit.ts';
 
@@ -105,3 +106,23 @@ t.test('only near the hard limit are pools dropped, after the current work', asy
     t.equal(spare.value === pool, hardBytes > 0);
   }
 });
+
+t.test(
+  'passed bytes cause a young collection only near the limit, or if buffers grow',
+  async (t) => {
+    const dueAt = (freeMib, buffersMib) => {
+      let bufferMib = 0;
+      const isDue = createYoungCheck(
+        () => freeMib * MIB,
+        () => bufferMib * MIB,
+      );
+      return buffersMib.filter((each) => {
+        bufferMib = each;
+        return isDue();
+      });
+    };
+    t.strictSame(dueAt(4_096, [300, 310, 305, 315]), []);
+    t.strictSame(dueAt(4_096, [300, 308, 316, 304, 312, 320, 328]), [316, 320]);
+    t.strictSame(dueAt(511, [300, 300, 290]), [300, 300, 290]);
+  },
+);
