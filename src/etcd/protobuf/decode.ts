@@ -8,6 +8,7 @@
  * exceeds the buffer. Source: the protobuf encoding specification.
  */
 
+import { keepShape } from '../../base/keep-shape.ts';
 import { type Field, Kind, type Message, type MessageType, TooManyPartsError } from './schema.ts';
 import { checkDepth, HIGH_WORD, ProtobufError, WireReader, WireType } from './wire.ts';
 
@@ -30,7 +31,7 @@ export function decode<T>(
 ): T {
   elements.count = 0;
   elements.countMax = elementsMax;
-  return readMessage(new WireReader(buffer, start), type, end, 1) as T;
+  return readMessage(keepShape(new WireReader(buffer, start)), type, end, 1) as T;
 }
 
 /** Adds a list element. Two bytes of input can become an object of hundreds. */

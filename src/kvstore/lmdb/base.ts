@@ -29,6 +29,7 @@ import {
 import { assert } from '../../base/assert.ts';
 import { createSystemClock } from '../../base/clock.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
+import { keepShape } from '../../base/keep-shape.ts';
 import type { MapBase } from '../map/base.ts';
 import { copyFrom } from '../map/copy-from.ts';
 import { isEmptyRange, type PairCursor } from '../map/pair-cursor.ts';
@@ -199,7 +200,7 @@ class LmdbBase implements LmdbFileBase {
     const last = this.#view;
     this.#view = this.#openView();
     this.#isSizeCurrent = false;
-    last.close();
+    keepShape(last).close();
   };
 
   readonly snapshot = (): ByteMapSnapshot => {
@@ -355,7 +356,9 @@ class View implements ByteMapSnapshot {
     const tree = (bounds.lends === true ? lending : trees)[table]!;
     return readPages(this.#corruptions, () => {
       const pairs = tree.getRange(this.#walkOptions(bounds))[Symbol.iterator]();
-      return new LmdbCursor(pairs, table, bounds, lastChecksum, this.#corruptions, this.#gaps);
+      return keepShape(
+        new LmdbCursor(pairs, table, bounds, lastChecksum, this.#corruptions, this.#gaps),
+      );
     });
   };
 

@@ -12,6 +12,7 @@
 import { type FileHandle, open } from 'node:fs/promises';
 import { FetchFor, type ScanBounds } from '../../../include/kvstore.ts';
 import { Droppable } from '../../base/droppable-memory.ts';
+import { keepShape } from '../../base/keep-shape.ts';
 import { queueRead } from './fetch-queue.ts';
 import {
   CorruptPageError,
@@ -58,7 +59,9 @@ export async function fetchPages(
     const pages = new Pages(file.fd);
     const record = pages.treeRecord(treeName);
     const tree = record && readTree(record, 0, pages.meta.pageCount);
-    return tree && (await new Fetch(file, pages.meta.pageBytes, bytesMax).run(tree, bounds));
+    return (
+      tree && (await keepShape(new Fetch(file, pages.meta.pageBytes, bytesMax)).run(tree, bounds))
+    );
   } catch {
     return bounds.from;
   } finally {

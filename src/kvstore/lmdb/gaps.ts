@@ -17,6 +17,7 @@
 
 import type { RangeOptions } from 'lmdb';
 import type { ScanBounds, Table } from '../../../include/kvstore.ts';
+import { keepShape } from '../../base/keep-shape.ts';
 import type { CorruptionTracker } from './checksum.ts';
 import { compareKeys } from './pages.ts';
 import type { LmdbTrees } from './trees.ts';
@@ -152,7 +153,7 @@ export class Gaps {
   #verify(table: Table, options: RangeOptions, count: number): Buffer[] {
     const { probing, lastChecksum } = this.#file;
     const keys: Buffer[] = [];
-    for (const { key, value } of probing[table]!.getRange(options)) {
+    for (const { key, value } of keepShape(probing[table]!.getRange(options))) {
       this.#corruptions.check(table, key, value, lastChecksum());
       if (keys.push(key) === count) break;
     }

@@ -17,6 +17,7 @@
 
 import type { ScanBounds, Table } from '../../../include/kvstore.ts';
 import { TABLE_COUNT, Table as Tables } from '../../../include/kvstore.ts';
+import { keepShape } from '../../base/keep-shape.ts';
 import { EntryIndex } from './entry-index.ts';
 import type { PairCursor } from './pair-cursor.ts';
 import type { SlabPool } from './slab-pool.ts';
@@ -120,7 +121,7 @@ export class OverlayTable {
   /** Appends cursors that together cover the entries within bounds. */
   pushCursors(bounds: ScanBounds, cursors: PairCursor[]): void {
     for (const walk of this.#walks(bounds)) {
-      if (walk.entry !== NO_ENTRY) cursors.push(new OverlayCursor(this, walk));
+      if (walk.entry !== NO_ENTRY) cursors.push(keepShape(new OverlayCursor(this, walk)));
     }
   }
 
@@ -173,8 +174,8 @@ export class OverlayTable {
 
   #walks(bounds: ScanBounds): (EntryWalk | TailWalk)[] {
     const walks: (EntryWalk | TailWalk)[] = [];
-    if (this.#tail.count > 0) walks.push(this.#tail.walk(bounds));
-    if (this.#index.count > 0) walks.push(this.#sorted.walk(bounds));
+    if (this.#tail.count > 0) walks.push(keepShape(this.#tail.walk(bounds)));
+    if (this.#index.count > 0) walks.push(keepShape(this.#sorted.walk(bounds)));
     return walks;
   }
 

@@ -19,6 +19,7 @@ import {
 } from '../../../include/kvstore.ts';
 import { MEMORY_PAIR_BYTES } from '../../../include/memory.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
+import { keepShape } from '../../base/keep-shape.ts';
 import { revisionBytes } from '../records/revision.ts';
 import type { SortedKeys } from '../state/sorted-keys.ts';
 import type { StoreState } from '../state/store-state.ts';
@@ -121,7 +122,7 @@ function readKey(
   const errorCode = admit(state, request, revision, current);
   if (errorCode !== 0) return errorCode;
   const candidate = findKey(state, request.key, revision);
-  const pairs = new PairList(request, bytesMax);
+  const pairs = keepShape(new PairList(request, bytesMax));
   const isWanted = candidate !== undefined && !request.countOnly && passes(request, candidate);
   if (isWanted) pairs.add(state, candidate);
   if (pairs.errorCode !== 0) return pairs.errorCode;

@@ -29,6 +29,7 @@ import {
 } from '../../../include/kvstore.ts';
 import { assert } from '../../base/assert.ts';
 import { countPassedBytes } from '../../base/garbage.ts';
+import { keepShape } from '../../base/keep-shape.ts';
 import { payloadBytes } from '../../model/event-size.ts';
 import { lastCompleteRevision } from '../reads/live-keys.ts';
 import { encodeRevisionKey, readCounter } from '../records/key.ts';
@@ -59,7 +60,7 @@ const VISIT_GROUPS = 4;
  * @returns whether a change matched many groups, so that few changes can cost a whole step
  */
 export function advance(state: StoreState, cohort: Cohort, park: (watch: Watch) => void): boolean {
-  const step = new Step(state, cohort, park);
+  const step = keepShape(new Step(state, cohort, park));
   step.run();
   return step.isWide;
 }

@@ -25,9 +25,13 @@ type Writes = { readonly puts: Set<string>; readonly deletions: KeyIntervals };
 
 /** Returns whether either branch of a transaction writes a key twice. */
 export function writesTwice(request: TxnRequest): boolean {
-  return (
-    collectWrites(request.success) === undefined || collectWrites(request.failure) === undefined
-  );
+  return branchWritesTwice(request.success) || branchWritesTwice(request.failure);
+}
+
+function branchWritesTwice(ops: readonly TxnOp[]): boolean {
+  // Each branch of a compare-and-swap has one operation.
+  const isSimple = ops.length < 2 && ops[0]?.kind !== OpKind.Txn;
+  return !isSimple && collectWrites(ops) === undefined;
 }
 
 /** Returns the writes of a branch, or undefined if it writes a key twice. */

@@ -186,13 +186,15 @@ export function checked<Value>(
 export function record<Value extends object>(fields: Fields<Value>): Field<Value> {
   const keys = Object.keys(fields) as (keyof Value)[];
   const parts = Object.values(fields) as Field<Value[keyof Value]>[];
+  // Also keeps the shape of a rare record alive (base/keep-shape.ts).
+  const blank = Object.fromEntries(keys.map((key) => [key, undefined]));
   return {
     put: (writer, value) => {
       for (let slot = 0; slot < keys.length; slot += 1)
         parts[slot]!.put(writer, value[keys[slot]!]);
     },
     read: (body) => {
-      const value = {} as Value;
+      const value = { ...blank } as Value;
       for (let slot = 0; slot < keys.length; slot += 1)
         value[keys[slot]!] = parts[slot]!.read(body);
       return value;

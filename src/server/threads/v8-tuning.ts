@@ -23,6 +23,7 @@ import type { Limits } from '../../../include/limits.ts';
 import { YOUNG_BYTES_MAX } from '../../../include/memory.ts';
 import { createBallastSizer } from '../../base/ballast.ts';
 import { type Clock, createSystemClock } from '../../base/clock.ts';
+import { startKeepingShapes } from '../../base/keep-shape.ts';
 import { mappableBytes } from '../../base/mappable-bytes.ts';
 import { detectMemoryBytes, memoryBudget } from '../../base/memory.ts';
 import { collectionKindOf } from '../../base/memory-use.ts';
@@ -99,6 +100,7 @@ export function tuneV8(
     for (const flag of flags) setFlagsFromString(flag);
     // Under `ulimit -v`, the store needs most of the spare address space.
     keepBallast(Math.min(ballast, 2 * responseBytesMax, mappableBytes() / 16));
+    startKeepingShapes();
     releaseWhenIdle(clock, limitBytes);
   });
 }
