@@ -30,6 +30,7 @@ const LIBRARIES = [
   'libgcc_s.so.1',
   'libm.so.6',
   'libpthread.so.0',
+  'librt.so.1',
   'libstdc++.so.6',
 ];
 
