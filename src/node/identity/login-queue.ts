@@ -88,7 +88,7 @@ export class LoginQueue {
     this.#isBusy = true;
     next.check((isCorrect) => {
       this.#isBusy = false;
-      this.#recordResult(next.lane, isCorrect);
+      this.recordResult(next.lane, isCorrect);
       this.#next();
     });
   }
@@ -114,7 +114,8 @@ export class LoginQueue {
     return waitMs;
   }
 
-  #recordResult(lane: string, isCorrect: boolean): void {
+  /** Counts a wrong password towards a lane's backoff, or ends that after a correct one. */
+  recordResult(lane: string, isCorrect: boolean): void {
     const count = (this.#failures.get(lane)?.count ?? 0) + 1;
     this.#failures.delete(lane);
     if (isCorrect) return;

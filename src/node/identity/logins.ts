@@ -6,9 +6,11 @@
  * Invariant: while a lane (one user at one origin) has a check pending or is backing off, its other
  * logins bypass the cache. Otherwise guesses would be free, and an attacker could distinguish the
  * correct one from the rejected ones. For the same reason, logins wait for the first only until the
- * lane has seen another password.
+ * lane has seen another password. A guess that misses the cache counts as a failure, even if it is
+ * never checked because the queue is full or the member cannot catch up.
  *
- * Limit: at most USERS_MAX logins are cached, one per user. The oldest is evicted first.
+ * Limits: at most USERS_MAX logins are cached, one per user. The oldest is evicted first. At most
+ * LOGINS_SHARING_MAX wait for an equal one.
  */
 
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
@@ -16,6 +18,12 @@ import { type Auth, USERS_MAX } from '../../../include/kvstore.ts';
 import { ErrorCode, PASSWORD_BYTES_MAX } from '../../../include/rpc.ts';
 import type { Clock } from '../../base/clock.ts';
 import { LoginQueue, laneOf } from './login-queue.ts';
+
+/**
+ * Maximum number of logins that wait for the check of an equal one. Further ones are queued. With
+ * those, they leave room for other requests on a gateway's connection.
+ */
+export const LOGINS_SHARING_MAX = 2_000;
 
 /** The dependencies of Logins. */
 export type LoginsOptions = {
@@ -49,6 +57,7 @@ export class Logins {
   readonly #key = randomBytes(32);
   readonly #cache: Map<string, { readonly hash: string; readonly mac: Buffer }> = new Map();
   readonly #pending: Map<string, Pending> = new Map();
+  #sharingCount = 0;
   /** A dummy hash for unknown users, so that timing does not reveal whether a user exists. */
   readonly #dummyHash: string;
 
@@ -72,13 +81,17 @@ export class Logins {
     const lane = laneOf(user, origin);
     const pending = this.#pending.get(lane);
     const isBackingOff = this.#lanes.isBackingOff(lane);
-    if (pending === undefined && !isBackingOff && this.#isCached(user, password)) return settle(0);
+    const isFree = pending === undefined && !isBackingOff;
+    if (isFree && this.#isCached(user, password)) return settle(0);
+    const hasMissed = isFree && this.#cache.has(user);
     const mac = this.#macOf(password, '');
-    if (pending?.mac !== undefined && !isBackingOff && timingSafeEqual(pending.mac, mac)) {
+    const mayShare = !isBackingOff && this.#sharingCount < LOGINS_SHARING_MAX;
+    if (mayShare && pending?.mac !== undefined && timingSafeEqual(pending.mac, mac)) {
+      this.#sharingCount += 1;
       // A right password is cached by then, and a wrong one gets a check of its own.
       pending.waiting.push((rejection) => {
-        const isChecked = rejection === 0 || rejection === ErrorCode.AuthFailed;
-        if (isChecked) this.check(login, catchUp, settle);
+        this.#sharingCount -= 1;
+        if (wasChecked(rejection)) this.check(login, catchUp, settle);
         else settle(rejection);
       });
       return;
@@ -90,6 +103,7 @@ export class Logins {
     const end: LoginCallback = (rejection) => {
       own.count -= 1;
       if (own.count === 0) this.#pending.delete(lane);
+      if (hasMissed && !wasChecked(rejection)) this.#lanes.recordResult(lane, false);
       settle(rejection);
       if (pending === undefined) for (const resume of own.waiting.splice(0)) resume(rejection);
     };
@@ -138,4 +152,8 @@ export class Logins {
   #macOf(password: string, hash: string): Buffer {
     return createHmac('sha256', this.#key).update(hash).update(password).digest();
   }
+}
+
+function wasChecked(rejection: ErrorCode | 0): boolean {
+  return rejection === 0 || rejection === ErrorCode.AuthFailed;
 }

@@ -8,7 +8,7 @@ import {
   LOGINS_PER_ORIGIN_MAX,
   LoginQueue,
 } from '../../../../src/node/identity/login-queue.ts';
-import { Logins } from '../../../../src/node/identity/logins.ts';
+import { LOGINS_SHARING_MAX, Logins } from '../../../../src/node/identity/logins.ts';
 import { ManualClock } from '../../../support/rpc/manual-clock.ts';
 
 const HOME = '10.0.0.1';
@@ -134,6 +134,41 @@ t.test('equal logins fail together if the member cannot catch up', async (t) => 
   }
   catchUps[0](ErrorCode.NoLeader);
   t.strictSame(results, Array(3).fill(ErrorCode.NoLeader));
+});
+
+t.test(
+  'equal logins beyond the limit are queued or rejected, also in the next storm',
+  async (t) => {
+    const { check, users } = create({ ann: 'first' });
+    for (const password of ['first', 'second']) {
+      users.ann = password;
+      const results = await Promise.all(
+        Array.from({ length: 3_000 }, () => check('ann', password)),
+      );
+      const rejected = results.filter((rejection) => rejection === ErrorCode.TooManyRequests);
+      t.equal(rejected.length, 3_000 - 1 - LOGINS_SHARING_MAX - LOGINS_PER_ORIGIN_MAX);
+    }
+  },
+);
+
+t.test('guesses that cannot be checked still cause a backoff', async (t) => {
+  for (const obstacle of [ErrorCode.TooManyRequests, ErrorCode.NoLeader]) {
+    const { logins, check } = create({ ann: 'geheim' });
+    await check('ann', 'geheim');
+    const isFull = obstacle === ErrorCode.TooManyRequests;
+    for (let count = 0; isFull && count <= LOGINS_PER_ORIGIN_MAX; count += 1)
+      void check('x', `${count}`);
+    const results = [];
+    const guess = (password: string, origin = HOME): void =>
+      logins.check(
+        { user: 'ann', password, origin },
+        (then) => then(isFull ? 0 : obstacle),
+        (rejection) => results.push(rejection),
+      );
+    for (const password of ['geheim', 'a', 'b', 'c', 'd', 'geheim']) guess(password);
+    guess('geheim', '10.0.0.2');
+    t.strictSame(results, [0, ...Array(5).fill(obstacle), 0]);
+  }
 });
 
 t.test('an unknown user costs the same hash check as a known one', async (t) => {
