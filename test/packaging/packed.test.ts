@@ -137,7 +137,9 @@ t.test('a bundled program that imports the client runs outside the project', asy
   await writeFile(join(project, 'bundled.mjs'), code);
   const away = temporaryDirectory(t);
   const esbuild = join(root, 'node_modules/.bin/esbuild');
-  const external = ['@node-rs/crc32', 'lmdb', 'pino', 'yaml', 'yargs'].map((name) => `--external:${name}`);
+  const external = ['@node-rs/crc32', 'lmdb', 'pino', 'yaml', 'yargs'].map(
+    (name) => `--external:${name}`,
+  );
   const bundle = join(away, 'bundle.mjs');
   const how = ['--bundle', '--platform=node', '--format=esm', '--log-level=error', ...external];
   await run(esbuild, ['bundled.mjs', ...how, `--outfile=${bundle}`], project);
