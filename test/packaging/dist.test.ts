@@ -153,7 +153,7 @@ t.test('a download with another checksum than the pinned one is rejected', async
 t.test('make image', canRun, async (t) => {
   const commands = recipe('containers.md', 'Run in containers');
   const [push = ''] = recipe('containers.md', 'Push to a registry');
-  await shell(...commands.filter((line) => !line.startsWith('docker ')));
+  await shell(...commands.filter((line) => !/^docker |compose/.test(line)));
   const x64 = await unpack(layout, 'amd64', join(home, 'amd64'));
 
   await t.test('skopeo copies the image for Docker, and both architectures', async (t) => {
