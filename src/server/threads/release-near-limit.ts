@@ -15,6 +15,7 @@ import { MEMORY_LOW_BYTES } from '../../../include/memory.ts';
 import type { Clock } from '../../base/clock.ts';
 import { dropMemory } from '../../base/droppable-memory.ts';
 import { collectGarbage, onMemoryCheck, PASSED_BYTES_STEP } from '../../base/garbage.ts';
+import { freeMemoryBytes } from '../../base/memory.ts';
 import { anonymousBytes } from '../../base/memory-use.ts';
 import { trimAllocator } from './trim-allocator.ts';
 
@@ -116,7 +117,7 @@ export function releaseNearLimit(
     trim();
   };
   const isYoungDue = createYoungCheck(
-    () => limits.pacedBytes - anonymousBytes(),
+    () => freeMemoryBytes(limits.pacedBytes),
     () => getHeapStatistics().external_memory,
   );
   onMemoryCheck((haveBytesPassed, neededBytes) => {
