@@ -16,7 +16,7 @@ export function startKeepingShapes(): void {
   latest = new Droppable(() => new Map());
 }
 
-/** Keeps an instance until the next of its class. It must hold no more than one request does. */
+/** Keeps an instance until the next of its class. Whatever it refers to stays alive too. */
 export function keepShape<T extends object>(instance: T): T {
   latest?.value.set(instance.constructor, instance);
   return instance;
