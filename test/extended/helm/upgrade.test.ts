@@ -1,7 +1,14 @@
 /** A rolling upgrade from the image and the chart of the previous release, and back. */
 
 import { buildRelease, installRelease, VERSION } from '../../support/helm/old-release.ts';
-import { exec, expectMembers, follow, THREE, UPGRADE } from '../../support/helm/release.ts';
+import {
+  exec,
+  expectMembers,
+  follow,
+  readWhenFull,
+  THREE,
+  UPGRADE,
+} from '../../support/helm/release.ts';
 import { runSteps } from '../../support/helm/stage.ts';
 import { run } from '../../support/kube-node/processes.ts';
 import { PREVIOUS } from '../../support/released/releases.ts';
@@ -14,10 +21,11 @@ await runSteps(
   {
     'the previous release installs': (t) => installRelease(t, PREVIOUS),
 
-    'the upgrade fails no write': async (t) => {
+    'the upgrade fails no write, and does not begin to discard history': async (t) => {
       await follow('Upgrade');
       await expectMembers(t, THREE);
       t.notMatch(await run(VERSION), `${PREVIOUS}.0`);
+      t.equal(await readWhenFull(), '');
     },
 
     'a rollback returns to it after the downgrade is enabled': async (t) => {

@@ -6,7 +6,7 @@ import { buildImage, importLayout } from '../kube-node/images.ts';
 import { run } from '../kube-node/processes.ts';
 import { PREVIOUS, RELEASES, type ReleaseName } from '../released/releases.ts';
 import { ROOT } from '../upgrade/releases.ts';
-import { expectMembers, startWriter, THREE } from './release.ts';
+import { expectMembers, startWriter, THREE, unsetWhenFull } from './release.ts';
 import { REPOSITORY } from './stage.ts';
 
 /** Prints the release that pod 0 runs. */
@@ -23,6 +23,7 @@ export async function buildRelease(directory: string, release: ReleaseName): Pro
 /** Installs the release that was built, and starts the writer. */
 export async function installRelease(t: Test, release: ReleaseName): Promise<void> {
   await importLayout(resolve('old/image'), `${REPOSITORY}:${release}.0`);
+  await unsetWhenFull();
   await run('helm install kvorum old/packaging/helm/kvorum --values values.yaml --wait');
   // The library rejects a member that is older than the previous release.
   await startWriter(release === PREVIOUS ? undefined : ['http']);

@@ -72,6 +72,17 @@ export async function stopWriter(): Promise<void> {
   await writer?.stop();
 }
 
+/** Removes `when-full` from values.yaml, which leaves it to the chart. */
+export async function unsetWhenFull(): Promise<void> {
+  await run("sed -i '/when-full:/d' values.yaml");
+}
+
+/** Returns the pods' setting of `when-full`, or '' if they have none. */
+export function readWhenFull(): Promise<string> {
+  const path = '.spec.template.spec.containers[0].env[?(@.name=="KVORUM_WHEN_FULL")].value';
+  return run(`kubectl get statefulset kvorum -o jsonpath='{${path}}'`);
+}
+
 /** Installs as the manual says, and starts the writer. */
 export async function install(t: Test): Promise<void> {
   await follow('Install');
