@@ -2,8 +2,9 @@
  * Queues and rate-limits password checks, each of which takes about 60 ms of CPU time.
  *
  * A lane is one user at one origin. After wrong passwords a lane backs off exponentially, which
- * slows down guessing. Origins are served round-robin, so an origin that guesses the passwords of
- * many users delays the others by at most one check.
+ * slows down guessing. The same password again is no further guess, so a client that retries an
+ * old one does not lock out those with the new one. Origins are served round-robin, so an origin
+ * that guesses the passwords of many users delays the others by at most one check.
  *
  * Limits: logins beyond LOGINS_WAITING_MAX in total or LOGINS_PER_ORIGIN_MAX per origin are
  * rejected. Failures are tracked for FAILURES_KEPT_MAX lanes; the least recent is evicted first.
@@ -20,7 +21,7 @@ export const LOGINS_WAITING_MAX = 1_000;
 /** Maximum number of queued logins from one origin. Further ones fail with TooManyRequests. */
 export const LOGINS_PER_ORIGIN_MAX = 100;
 
-/** Maximum number of lanes whose failures are tracked, about 200 bytes each. */
+/** Maximum number of lanes whose failures are tracked, about 300 bytes each. */
 export const FAILURES_KEPT_MAX = 10_000;
 
 /** Consecutive wrong passwords allowed before backoff starts, because people mistype. */
@@ -32,8 +33,8 @@ const BACKOFF: Backoff = { minMs: 100, maxMs: 10_000 };
 /** Checks a password and calls `done` with whether it was correct. */
 export type PasswordCheck = (done: (isCorrect: boolean) => void) => void;
 
-type Waiting = { readonly lane: string; readonly origin: string; readonly check: PasswordCheck };
-type Failures = { count: number; untilMs: number };
+type Waiting = { readonly lane: string; readonly guess: string; readonly check: PasswordCheck };
+type Failures = { readonly count: number; readonly untilMs: number; readonly lastGuess: string };
 
 /** Returns the lane key for a user at an origin. */
 export function laneOf(user: string, origin: string): string {
@@ -65,11 +66,11 @@ export class LoginQueue {
     return failures !== undefined && failures.untilMs > this.#clock.nowMs();
   }
 
-  /** Queues a check. Returns false if the queue is full. */
-  add(user: string, origin: string, check: PasswordCheck): boolean {
+  /** Queues the check of a password whose digest is `guess`. Returns false if the queue is full. */
+  add(user: string, origin: string, guess: string, check: PasswordCheck): boolean {
     const ofOrigin = this.#waiting.get(origin) ?? [];
     if (this.#count >= LOGINS_WAITING_MAX || ofOrigin.length >= LOGINS_PER_ORIGIN_MAX) return false;
-    ofOrigin.push({ lane: laneOf(user, origin), origin, check });
+    ofOrigin.push({ lane: laneOf(user, origin), guess, check });
     this.#waiting.set(origin, ofOrigin);
     this.#count += 1;
     this.#next();
@@ -88,7 +89,7 @@ export class LoginQueue {
     this.#isBusy = true;
     next.check((isCorrect) => {
       this.#isBusy = false;
-      this.recordResult(next.lane, isCorrect);
+      this.recordResult(next.lane, next.guess, isCorrect);
       this.#next();
     });
   }
@@ -115,13 +116,15 @@ export class LoginQueue {
   }
 
   /** Counts a wrong password towards a lane's backoff, or ends that after a correct one. */
-  recordResult(lane: string, isCorrect: boolean): void {
-    const count = (this.#failures.get(lane)?.count ?? 0) + 1;
+  recordResult(lane: string, guess: string, isCorrect: boolean): void {
+    const earlier = this.#failures.get(lane);
+    if (!isCorrect && earlier?.lastGuess === guess) return;
+    const count = (earlier?.count ?? 0) + 1;
     this.#failures.delete(lane);
     if (isCorrect) return;
     const doublings = count - FREE_FAILURES - 1;
     const waitMs = doublings < 0 ? 0 : backoffMs(BACKOFF, doublings);
-    this.#failures.set(lane, { count, untilMs: this.#clock.nowMs() + waitMs });
+    this.#failures.set(lane, { count, untilMs: this.#clock.nowMs() + waitMs, lastGuess: guess });
     if (this.#failures.size <= FAILURES_KEPT_MAX) return;
     for (const oldest of this.#failures.keys()) {
       this.#failures.delete(oldest);

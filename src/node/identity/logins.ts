@@ -44,8 +44,8 @@ export type LoginCallback = (rejection: ErrorCode | 0) => void;
 /** A lane with logins that are being checked. */
 type Pending = {
   count: number;
-  /** The digest of the password that all of them have; undefined once that is not so. */
-  mac: Buffer | undefined;
+  /** The keyed digest of the password that all of them have; undefined once that is not so. */
+  guess: string | undefined;
   /** The equal logins that wait for the result of the first. */
   readonly waiting: LoginCallback[];
 };
@@ -84,9 +84,9 @@ export class Logins {
     const isFree = pending === undefined && !isBackingOff;
     if (isFree && this.#isCached(user, password)) return settle(0);
     const hasMissed = isFree && this.#cache.has(user);
-    const mac = this.#macOf(password, '');
+    const guess = this.#macOf(password, '').toString('base64');
     const mayShare = !isBackingOff && this.#sharingCount < LOGINS_SHARING_MAX;
-    if (mayShare && pending?.mac !== undefined && timingSafeEqual(pending.mac, mac)) {
+    if (mayShare && pending?.guess === guess) {
       this.#sharingCount += 1;
       // A right password is cached by then, and a wrong one gets a check of its own.
       pending.waiting.push((rejection) => {
@@ -96,24 +96,24 @@ export class Logins {
       });
       return;
     }
-    const own = pending ?? { count: 0, mac, waiting: [] };
-    if (pending !== undefined) pending.mac = undefined;
+    const own = pending ?? { count: 0, guess, waiting: [] };
+    if (pending !== undefined) pending.guess = undefined;
     own.count += 1;
     this.#pending.set(lane, own);
     const end: LoginCallback = (rejection) => {
       own.count -= 1;
       if (own.count === 0) this.#pending.delete(lane);
-      if (hasMissed && !wasChecked(rejection)) this.#lanes.recordResult(lane, false);
+      if (hasMissed && !wasChecked(rejection)) this.#lanes.recordResult(lane, guess, false);
       settle(rejection);
       if (pending === undefined) for (const resume of own.waiting.splice(0)) resume(rejection);
     };
-    catchUp((rejection) => (rejection === 0 ? this.#queue(login, end) : end(rejection)));
+    catchUp((rejection) => (rejection === 0 ? this.#queue(login, guess, end) : end(rejection)));
   }
 
-  #queue({ user, password, origin }: Login, settle: LoginCallback): void {
+  #queue({ user, password, origin }: Login, guess: string, settle: LoginCallback): void {
     const { auth, isRight } = this.#options;
     if (auth.user(user)?.hasPassword === false) return settle(ErrorCode.NoPasswordUser);
-    const isQueued = this.#lanes.add(user, origin, (done) => {
+    const isQueued = this.#lanes.add(user, origin, guess, (done) => {
       const hash = auth.passwordHash(user);
       const end = (isVerified: boolean): void => {
         if (isVerified && hash !== undefined) this.#addToCache(user, password, hash);

@@ -93,22 +93,37 @@ t.test('a storm of equal logins shares one check, and none is rejected', async (
   t.strictSame([new Set(results), seen.checks], [new Set([0]), 1]);
 });
 
-t.test('equal wrong passwords are each checked, and fill the queue', async (t) => {
-  const { seen, logins } = create({ ann: 'geheim' });
+t.test('different wrong passwords are each checked, and fill the queue', async (t) => {
+  const { seen, check } = create({ ann: 'geheim' });
   const results = [];
   for (let count = 0; count < 200; count += 1) {
-    const login = { user: 'ann', password: 'wrong', origin: HOME };
-    logins.check(
-      login,
-      (then) => then(0),
-      (rejection) => results.push(rejection),
-    );
+    check('ann', `${count}`).then((rejection) => results.push(rejection));
   }
   await nextIteration();
   const counts = Map.groupBy(results, (rejection) => rejection);
   t.equal(seen.checks, 4, 'then the lane backs off');
   t.equal(counts.get(ErrorCode.AuthFailed).length, 4);
-  t.equal(counts.get(ErrorCode.TooManyRequests).length, 200 - 4 - LOGINS_PER_ORIGIN_MAX);
+  t.equal(counts.get(ErrorCode.TooManyRequests).length, 200 - 1 - LOGINS_PER_ORIGIN_MAX);
+});
+
+t.test('a client that repeats an old password does not delay the new one', async (t) => {
+  const { seen, check } = create({ ann: 'geheim' });
+  const results = [];
+  for (const password of [...Array(50).fill('old'), 'geheim']) {
+    check('ann', password).then((rejection) => results.push(rejection));
+    await nextIteration();
+  }
+  t.strictSame(results, [...Array(50).fill(ErrorCode.AuthFailed), 0]);
+  t.equal(seen.checks, 51, 'each costs a check');
+});
+
+t.test('a repeated guess does not end the backoff of earlier ones', async (t) => {
+  const { seen, check } = create({ ann: 'geheim' });
+  for (const password of 'aabbccddee') {
+    void check('ann', password);
+    await nextIteration();
+  }
+  t.equal(seen.checks, 7, 'the fourth guess begins it');
 });
 
 t.test("a full queue does not reveal the password of another client's login", async (t) => {
@@ -183,7 +198,7 @@ t.test('an unknown user costs the same hash check as a known one', async (t) => 
 
 t.test('wrong passwords cause a backoff for that user and origin only', async (t) => {
   const { clock, check } = create({ ann: 'geheim', bob: 'bobs' });
-  for (let count = 0; count < 4; count += 1) await check('ann', 'wrong');
+  for (let count = 0; count < 4; count += 1) await check('ann', `${count}`);
   let isAnswered = false;
   const late = check('ann', 'geheim').then(() => {
     isAnswered = true;
@@ -200,7 +215,7 @@ t.test('origins are served round-robin, each with a limited share of the queue',
   const begun: string[] = [];
   const ends: (() => void)[] = [];
   const add = (user: string, origin: string): boolean =>
-    lanes.add(user, origin, (done) => {
+    lanes.add(user, origin, 'guess', (done) => {
       begun.push(user);
       ends.push(() => done(true));
     });
@@ -213,11 +228,11 @@ t.test('origins are served round-robin, each with a limited share of the queue',
 
 t.test('the number of tracked login failures is bounded', async (t) => {
   const lanes = new LoginQueue(new ManualClock());
-  const fail = (user: string): void => void lanes.add(user, HOME, (done) => done(false));
-  for (let count = 0; count < 4; count += 1) fail('first');
-  for (let count = 0; count < FAILURES_KEPT_MAX; count += 1) fail(`${count}`);
+  const fail = (user, guess) => lanes.add(user, HOME, guess, (done) => done(false));
+  for (let count = 0; count < 4; count += 1) fail('first', `${count}`);
+  for (let count = 0; count < FAILURES_KEPT_MAX; count += 1) fail(`${count}`, 'guess');
   let isBegun = false;
-  lanes.add('first', HOME, () => {
+  lanes.add('first', HOME, 'guess', () => {
     isBegun = true;
   });
   t.ok(isBegun, 'the oldest failure is evicted');
