@@ -102,7 +102,7 @@ class WatchCall implements Receiver<WatchRequest>, WatchOwner {
   #creatingCount = 0;
   readonly #waiting: Ring<WatchRequest> = new Ring();
   #waitingBytes = 0;
-  /** Incremented when a watch resumes. A progress query sent earlier does not cover that watch. */
+  /** Incremented when the node accepts a watch, which an earlier progress query does not cover. */
   #acceptCount = 0;
   /** Number of progress requests that still need a response. */
   #pendingProgressCount = 0;
@@ -160,6 +160,7 @@ class WatchCall implements Receiver<WatchRequest>, WatchOwner {
   // ---- watch events ----
 
   onCreated(watch: ServedWatch, revision: number): void {
+    this.#acceptCount += 1;
     this.#send({ watch_id: watch.id, created: true, header: this.#node.headerAt(revision) });
     this.#onCreationSettled();
   }

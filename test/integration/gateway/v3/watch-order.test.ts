@@ -83,6 +83,18 @@ t.test('progress follows the events and waits for a future start revision', asyn
   t.ok((later.at(-1)?.header?.revision ?? 0) >= revision + 2);
 });
 
+t.test('progress that was requested before a watch does not overtake its events', async (t) => {
+  const { watches, client } = await start(t);
+  const writes = 20;
+  for (let count = 0; count < writes; count += 1) await client.put('k', 'x'.repeat(200_000));
+  // The second request is sent to the node after the creation, which is not confirmed yet.
+  watches.send(PROGRESS, PROGRESS, create({ ...ALL, start_revision: 2 }));
+  await watches.until(({ created }) => created);
+  watches.send(PROGRESS);
+  const seen = await watches.until(({ watch_id }) => watch_id === -1n);
+  t.equal(seen.flatMap(({ events }) => events).length, writes);
+});
+
 t.test('an idle watch survives a compaction while another watch stalls its stream', async (t) => {
   const { watches, client } = await start(t);
   watches.send(create(QUIET));
