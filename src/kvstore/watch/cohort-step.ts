@@ -8,7 +8,8 @@
  * A step ends between two revisions, unless a revision is too large for the memory or time budget.
  * The collected events are then sent as fragments. If a watch got a fragment and has no further
  * event in that revision, it gets an empty batch at the revision's end, so that its client knows
- * that the revision is complete without waiting for the next event.
+ * that the revision is complete without waiting for the next event. A fragment holds no earlier
+ * revision, which the client would withhold while a progress response passes it.
  *
  * A step stops before a revision whose deletion is in progress; the hub decides which watches must
  * wait for it.
@@ -226,6 +227,7 @@ class Step {
       const pending = group.pending!;
       group.pending = undefined;
       const isFragment = sub > 0 && pending.lastMain === main;
+      if (isFragment && pending.completeCount > 0) this.#deliverComplete(group, pending);
       if (pending.events.length > 0)
         this.#deliverToGroup(group, pending, pending.events, isFragment);
     }

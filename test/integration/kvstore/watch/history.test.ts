@@ -16,6 +16,7 @@ import {
   applyTogether,
   catchUp,
   openWatched,
+  write,
 } from '../../../support/kvstore/watch/watched-store.ts';
 
 t.test('catch-up delivers whole revisions, in batches of WATCH_BATCH_EVENTS_MAX', async (t) => {
@@ -48,6 +49,20 @@ function wholeCounts(listener: Listener, watchId: number): number[] {
   }
   return counts;
 }
+
+t.test('a step that ends inside a revision does not hold back the one before', async (t) => {
+  const puts = Array.from({ length: 600 }, (_, slot) => `put a/${slot} ${'x'.repeat(10_000)}`);
+  const { store, listener, stream } = await openWatched(...puts);
+  stream.create(1, watchOf('a', 'b', { prevKv: true }));
+  stream.create(2, watchOf('a', 'b'));
+  write(store, 'put a 1', 'del a/ a0');
+  const progress = [];
+  stream.whenInSync((revision) => progress.push(revision));
+  const whole = listener.batchesOf(2).filter(({ isFragment }) => !isFragment);
+  const received = whole.flatMap(({ events }) => events.map(({ kv }) => kv.modRevision));
+  t.strictSame({ progress, received }, { progress: [602], received: [602] });
+  await store.close();
+});
 
 t.test('a revision larger than WATCH_BATCH_BYTES is delivered in fragments', async (t) => {
   const value = 'v'.repeat(WATCH_BATCH_BYTES / 4);

@@ -103,6 +103,8 @@ export class WatchModel {
       this.#place += 1;
     }
     const last = batch.events.at(-1)?.kv.modRevision;
+    const first = batch.events[0]?.kv.modRevision;
+    if (batch.isFragment && first !== last) return 'a fragment of several revisions';
     this.#isTorn = batch.isFragment;
     const owed = this.#next()?.kv.modRevision;
     if (!batch.isFragment && last !== undefined && owed === last) return 'an incomplete revision';
