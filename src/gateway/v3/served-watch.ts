@@ -217,7 +217,8 @@ export class ServedWatch implements WatchSink {
   onBatch({ events }: WatchEvents, revision: number): void {
     this.revision = Math.max(this.revision, revision);
     if (events.length === 0) {
-      this.#owner.onProgress(this, this.revision);
+      // A watch can lag behind an earlier header, which has the store's revision.
+      if (revision === this.revision) this.#owner.onProgress(this, revision);
       return;
     }
     this.#dropClaim();
