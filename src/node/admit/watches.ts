@@ -9,6 +9,7 @@
  * - A user never receives a key after losing permission to read it. When permissions change, all
  *   watches are reauthorized, a batch per event-loop iteration, and the denied ones are cancelled.
  *   A watch that has an event before then is reauthorized first.
+ * - The client learns that a watch has ended before a progress response passes its missed events.
  * - A watch that starts far ahead of the cluster ends as compacted. The member confirms with a
  *   quorum that it does not merely lag, after the response, so that responses keep their order.
  */
@@ -53,8 +54,8 @@ export class ClientWatches {
   #isCounted = false;
   /** The principal of each watch. Anonymous watches have no entry. */
   readonly #principals: Map<number, Principal> = new Map();
-  /** Watches that were denied a delivery. They are cancelled when reauthorization reaches them. */
-  readonly #denied: Map<number, ErrorCode> = new Map();
+  /** Watches that have ended for the client. They are removed when reauthorization reaches them. */
+  readonly #denied: Set<number> = new Set();
   /** The watches that start far ahead of this member's store, until a quorum has answered. */
   readonly #farAhead: Map<number, WatchRequest> = new Map();
   /** The auth state against which all watches were last authorized. */
@@ -149,8 +150,8 @@ export class ClientWatches {
         if (this.#mayDeliver(watchId)) sink.progress(watchId, revision);
       },
       cancelled: (watchId, code, compactRevision) => {
+        if (!this.#denied.has(watchId)) sink.cancelled(watchId, code, compactRevision);
         this.#forget(watchId);
-        sink.cancelled(watchId, code, compactRevision);
       },
     });
   }
@@ -182,8 +183,8 @@ export class ClientWatches {
       if (rejection !== 0) return void options.clock.after(CONFIRM_RETRY_MS, retry);
       this.#farAhead.delete(watchId);
       if (!this.#isFarAhead(request)) return;
-      this.#end(this.#stream, watchId);
       this.#sink.cancelled(watchId, ErrorCode.Compacted, store.revision());
+      this.#end(this.#stream, watchId);
     };
     this.#farAhead.set(watchId, request);
     whenCurrent(decide);
@@ -195,11 +196,7 @@ export class ClientWatches {
     for (const watchId of this.#stream?.ids() ?? []) {
       const stream = this.#stream;
       if (stream === undefined) return;
-      const rejection = this.#denialOf(watchId);
-      if (rejection !== 0) {
-        this.#end(stream, watchId);
-        this.#sink.cancelled(watchId, rejection, 0);
-      }
+      if (!this.#authorize(watchId)) this.#end(stream, watchId);
       yield;
     }
     this.#authStatus = status;
@@ -207,17 +204,22 @@ export class ClientWatches {
 
   /** Returns whether a watch may deliver. Runs per event, so unchanged auth state is fast. */
   #mayDeliver(watchId: number): boolean {
-    if (this.#authStatus === this.#member.store.auth.status()) return true;
-    const rejection = this.#denialOf(watchId);
-    if (rejection !== 0) this.#denied.set(watchId, rejection);
-    return rejection === 0;
+    return this.#authStatus === this.#member.store.auth.status() || this.#authorize(watchId);
   }
 
-  /** Returns why a watch is denied, or 0. Denial is final, because the watch missed an event. */
+  /** Returns whether a watch is permitted, and tells the client if not. A denial is final. */
+  #authorize(watchId: number): boolean {
+    if (this.#denied.has(watchId)) return false;
+    const rejection = this.#denialOf(watchId);
+    if (rejection === 0) return true;
+    this.#denied.add(watchId);
+    this.#sink.cancelled(watchId, rejection, 0);
+    return false;
+  }
+
+  /** Returns why a watch is denied, or 0. */
   #denialOf(watchId: number): ErrorCode | 0 {
     const { auth } = this.#member.store;
-    const rejection = this.#denied.get(watchId);
-    if (rejection !== undefined) return rejection;
     const keys = auth.status().isEnabled ? this.#stream?.keysOf(watchId) : undefined;
     const denial = keys === undefined ? 0 : checkWatch(auth, this.#principals.get(watchId), keys);
     // Until now no client could log in, so the owner may have a password that permits the watch.
