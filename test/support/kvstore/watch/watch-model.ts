@@ -103,8 +103,9 @@ export class WatchModel {
       this.#place += 1;
     }
     const last = batch.events.at(-1)?.kv.modRevision;
-    const first = batch.events[0]?.kv.modRevision;
-    if (batch.isFragment && first !== last) return 'a fragment of several revisions';
+    // A single key's own history may mix them, because no progress is reported while it lags.
+    const isMixed = this.request.rangeEnd.length > 0 && batch.events[0]?.kv.modRevision !== last;
+    if (batch.isFragment && isMixed) return 'a fragment of several revisions';
     this.#isTorn = batch.isFragment;
     const owed = this.#next()?.kv.modRevision;
     if (!batch.isFragment && last !== undefined && owed === last) return 'an incomplete revision';
