@@ -31,7 +31,9 @@ function fill() {
 }
 
 function before(call, path, flags) {
-  const name = relative(disk, resolve(String(path))).replace(/^wal\/[^.]*/, 'wal/*');
+  const name = relative(disk, resolve(String(path)))
+    .replace(/^wal\/[^.]*/, 'wal/*')
+    .replace(/kvorum-[-\da-f]{36}$/, 'kvorum-*');
   if (!isArmed || name.startsWith('..') || name.startsWith('runaway')) return;
   const creates = typeof flags === 'number' ? flags & fs.constants.O_CREAT : /[wa]/.test(flags);
   const step = `${call} ${name}`;
