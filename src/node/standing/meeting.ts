@@ -93,9 +93,9 @@ function contactOf({ isDialled, isInPlace, isListedUnderOtherId }: Contact): Mee
 }
 
 function votersOf({ raft: { configuration }, foreignNodes }: MeetingHost): Meeting['voters'] {
-  if (configuration.voters.length <= 1 && configuration.outgoing.length <= 1) return 'one';
-  const canFormMajority = isMajorityIn(configuration, (id) => !foreignNodes.isOccupied(id));
-  return canFormMajority ? 'several' : 'outnumbered';
+  // That includes a learner whose only voter's address is taken.
+  if (!isMajorityIn(configuration, (id) => !foreignNodes.isOccupied(id))) return 'outnumbered';
+  return configuration.voters.length <= 1 && configuration.outgoing.length <= 1 ? 'one' : 'several';
 }
 
 function stageOf({ firstElection, isStarting }: MeetingHost, peer: NodeId): Meeting['stage'] {
