@@ -131,10 +131,11 @@ export class KeyModel {
     // An existing key stays attached to its lease. `ignore_lease` is an error for a missing key.
     const put = { key: this.#key, value: toBase64(value), ignore_lease: revision !== '0' };
     await write(this.#key, revision, { request_put: put });
-    // The watch may already have delivered this write.
+    // The watch may deliver this write before the read ends, and later ones too.
+    const before = this.newest.value;
     const { kvs = [] } = await this.#read(UNTIL_DONE);
-    this.newest.value = kvs[0];
-    return kvs[0];
+    if (this.newest.value === before) this.newest.value = kvs[0];
+    return this.newest.value;
   }
 
   /** Shows a pair, and drops the unsaved edit. */

@@ -90,6 +90,27 @@ await t.test('one node', async (t) => {
     await page.getByText('version 2').waitFor();
   });
 
+  await t.test("a save's slow read does not undo a change that the watch has shown", async (t) => {
+    await client.put('raced', '');
+    const page = await openPage(t, browser, `${address}#keys?key=raced`);
+    await page.getByLabel('Value').fill('saved');
+    const held = Promise.withResolvers();
+    await page.route('**/kv/range', async (route) => {
+      const { key, range_end } = route.request().postDataJSON();
+      if (key !== btoa('raced') || range_end !== undefined) return route.continue();
+      const response = await route.fetch();
+      held.resolve(() => route.fulfill({ response }));
+    });
+    await button(page, 'Save').click();
+    const release = await held.promise;
+    await client.delete('raced');
+    const notice = page.getByText('This key has been deleted.');
+    await notice.waitFor();
+    await release();
+    await awaitPings(page, 2);
+    t.equal(await notice.count(), 1);
+  });
+
   /** Starts a search, and returns its first request, which has not been sent yet. */
   const holdSearch = async (page: Page): Promise<Route> => {
     const held = Promise.withResolvers<Route>();

@@ -194,10 +194,11 @@ for (const isMutual of [false, true]) {
     // Even root's certificate is no login.
     await logIn(page, 'root');
     t.match(await page.context().cookies(), [{ name: 'kvorum', secure: true, httpOnly: true }]);
-    await page.getByLabel('Value').fill('2');
-    await button(page, 'Save').click();
+    await page.getByText('version 1').waitFor();
+    await root.put('a', '2');
     await page.getByText('version 2').waitFor();
-    await root.put('a', '3');
+    await page.getByLabel('Value').fill('3');
+    await button(page, 'Save').click();
     await page.getByText('version 3').waitFor();
     await button(page, 'Log out (root)').click();
     await button(page, 'Log in').waitFor();
