@@ -55,6 +55,7 @@ export function meetForeignNode(
   contact: Contact,
 ): void {
   const { raft, foreignNodes } = host;
+  const { configuration } = raft;
   const { peer, isDialled, address } = contact;
   // Any copy can dial in under a member's id. Only the address shows that it replaced that member.
   // A blank node does not count, so that a history without writes cannot stop one that has them.
@@ -65,7 +66,9 @@ export function meetForeignNode(
   foreignNodes.add({ id: peer, history: theirs.cluster, address, occupiesMember, claimsPlace });
   const meeting: Meeting = {
     contact: contactOf(contact),
-    voters: votersOf(host),
+    voters:
+      configuration.voters.length > 1 || configuration.outgoing.length > 1 ? 'several' : 'one',
+    isOutnumbered: !isMajorityIn(configuration, (id) => !foreignNodes.isOccupied(id)),
     stage: stageOf(host, peer),
     isClaimed: claimsPlace && foreignNodes.isPlaceClaimed(theirs.cluster),
     isProvisional: isRestoreUnused(host, own),
@@ -90,12 +93,6 @@ export function meetForeignNode(
 function contactOf({ isDialled, isInPlace, isListedUnderOtherId }: Contact): Meeting['contact'] {
   if (isDialled) return isInPlace ? 'in-place' : 'answered';
   return isListedUnderOtherId ? 'calls-other' : 'calls';
-}
-
-function votersOf({ raft: { configuration }, foreignNodes }: MeetingHost): Meeting['voters'] {
-  // That includes a learner whose only voter's address is taken.
-  if (!isMajorityIn(configuration, (id) => !foreignNodes.isOccupied(id))) return 'outnumbered';
-  return configuration.voters.length <= 1 && configuration.outgoing.length <= 1 ? 'one' : 'several';
 }
 
 function stageOf({ firstElection, isStarting }: MeetingHost, peer: NodeId): Meeting['stage'] {

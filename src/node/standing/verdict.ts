@@ -35,8 +35,10 @@ export type Meeting = {
    *   calls-other    the same, but under an id that this member does not have
    */
   readonly contact: 'answered' | 'in-place' | 'calls' | 'calls-other';
-  /** `outnumbered`: other histories hold so many voters' addresses that no majority is left. */
-  readonly voters: 'one' | 'several' | 'outnumbered';
+  /** The voters of this member's cluster. The member itself may be a learner. */
+  readonly voters: 'one' | 'several';
+  /** Other histories hold so many voters' addresses that no majority is left. */
+  readonly isOutnumbered: boolean;
   /**
    * How far this member has come since its start:
    *
@@ -243,8 +245,8 @@ function isRefounded(own: Introduction, peer: Introduction): boolean {
   return own.evidence.relation === Relation.Unknown && !peer.evidence.isStopped;
 }
 
-function isOutnumbered(_own: Introduction, peer: Introduction, { voters }: Meeting): boolean {
-  return voters === 'outnumbered' && servesWrites(peer);
+function isOutnumbered(_own: Introduction, peer: Introduction, meeting: Meeting): boolean {
+  return meeting.isOutnumbered && servesWrites(peer);
 }
 
 /**

@@ -13,13 +13,14 @@ const STATES = {
   beginning: { stage: 'beginning' },
   restarted: { stage: 'starting' },
   down: {},
-  outnumbered: { voters: 'outnumbered' },
+  outnumbered: { isOutnumbered: true },
   electing: { isWorking: true },
   working: { isWorking: true, hasMajority: true },
   stopped: { isStopped: true },
 };
 
-const SOLE_STATES = ['unnumbered', 'beginning', 'down', 'working', 'stopped'];
+/** Of a cluster with one voter, only a learner can be outnumbered. */
+const SOLE_STATES = ['unnumbered', 'beginning', 'down', 'outnumbered', 'working', 'stopped'];
 
 /** The age of the second history. The first has worked for twice as long, or for a tenth. */
 const AGE_MS = 60_000;
@@ -72,7 +73,7 @@ function introduce(side, { history, clusterId, parent, generation, workedMs, age
 
 /** Returns every way in which a side can meet the other. */
 function meetingsOf(side, own, other, peer) {
-  const { stage = 'running', voters = side.voters } = STATES[side.state];
+  const { stage = 'running', isOutnumbered = false } = STATES[side.state];
   const isProvisional = side.data === 'unused';
   const isMistaken =
     isProvisional && peer.cluster !== 0 && own.ids.clusterId !== peer.ids.clusterId;
@@ -80,7 +81,7 @@ function meetingsOf(side, own, other, peer) {
   const canBeInPlace = peer.evidence.isManual || own.ids.clusterId === peer.ids.clusterId;
   const dialled = side.has === 'nothing' ? [] : ['answered', ...(canBeInPlace ? ['in-place'] : [])];
   const called = other.has === 'nothing' ? [] : ['calls', 'calls-other'];
-  const common = { voters, stage, isProvisional, isClaimed: false };
+  const common = { voters: side.voters, isOutnumbered, stage, isProvisional, isClaimed: false };
   const claimed = peer.evidence.hasMajority ? called : [];
   return [
     ...[...dialled, ...called].map((contact) => ({ ...common, contact })),

@@ -34,7 +34,7 @@ export function judgeAsPreviousRelease(own, peer, { contact, voters, stage, ...m
     return !theirs.isBlank || isRefounded || isOutvoted ? Rejoin : Continue;
   }
   if (voters === 'one') return isPeerWorking || isRefounded ? Rival : Continue;
-  return isPeerWorking && voters === 'outnumbered' ? Rival : Continue;
+  return isPeerWorking && meeting.isOutnumbered ? Rival : Continue;
 }
 
 function isChosen(own, peer) {

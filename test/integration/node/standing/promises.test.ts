@@ -117,7 +117,7 @@ const DIFFERENCES = {
     old === Rival &&
     now === Continue &&
     side.origin === 'forced' &&
-    side.state === 'down' &&
+    ['down', 'outnumbered'].includes(side.state) &&
     pair.descends,
   'the force of a restored cluster is refuted like any other': (side, old, now, pair) =>
     old === Continue &&
