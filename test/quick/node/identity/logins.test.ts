@@ -117,6 +117,13 @@ t.test('a client that repeats an old password does not delay the new one', async
   t.equal(seen.checks, 51, 'each costs a check');
 });
 
+t.test('equal wrong passwords at once are each checked, and cause no backoff', async (t) => {
+  const { seen, check } = create({ ann: 'geheim' });
+  const results = await Promise.all(Array.from({ length: 200 }, () => check('ann', 'old')));
+  t.strictSame([new Set(results), seen.checks], [new Set([ErrorCode.AuthFailed]), 200]);
+  t.equal(await check('ann', 'geheim'), 0);
+});
+
 t.test('a repeated guess does not end the backoff of earlier ones', async (t) => {
   const { seen, check } = create({ ann: 'geheim' });
   for (const password of 'aabbccddee') {
