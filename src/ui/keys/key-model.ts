@@ -12,6 +12,7 @@ import {
   type RangeResponse,
   readGateway,
   toBase64,
+  UNTIL_DONE,
 } from '../api-client.ts';
 import { dismissOutageError } from '../use-action.ts';
 import { keepWatching, type WatchEvent } from '../watch.ts';
@@ -33,8 +34,6 @@ export class KeyModel {
   readonly savingCount = signal(0);
   readonly #key: string;
   readonly #leaving: AbortSignal;
-  /** The store's revision that `newest` reflects. */
-  #revision = 0;
   /** The changes of the key since the history was last in step with it. */
   #unseenCount = 0;
   /** The unsaved edit, if there is one. */
@@ -54,9 +53,7 @@ export class KeyModel {
       this.errorMessage.value = message;
     };
     const onEvents = (events: readonly WatchEvent[]): void => {
-      for (const { type, kv } of events) {
-        this.#update(type === undefined ? kv : undefined, kv.mod_revision);
-      }
+      for (const { type, kv } of events) this.#update(type === undefined ? kv : undefined);
     };
     const findStart = async (): Promise<string> => {
       const revision = await this.#reload(signal);
@@ -103,7 +100,8 @@ export class KeyModel {
   async remove(): Promise<void> {
     const revision = this.shown.value?.mod_revision ?? '0';
     const deletion = { request_delete_range: { key: this.#key } };
-    this.#take(await write(this.#key, revision, deletion));
+    await write(this.#key, revision, deletion);
+    this.#update(undefined);
   }
 
   /** Saves the editor's text. The user may go on typing meanwhile. */
@@ -132,7 +130,11 @@ export class KeyModel {
   async #put(revision: string, value: Uint8Array): Promise<Pair | undefined> {
     // An existing key stays attached to its lease. `ignore_lease` is an error for a missing key.
     const put = { key: this.#key, value: toBase64(value), ignore_lease: revision !== '0' };
-    this.#take(await write(this.#key, revision, { request_put: put }));
+    await write(this.#key, revision, { request_put: put });
+    // The watch may deliver this write before the read ends, and later ones too.
+    const before = this.newest.value;
+    const { kvs = [] } = await this.#read(UNTIL_DONE);
+    if (this.newest.value === before) this.newest.value = kvs[0];
     return this.newest.value;
   }
 
@@ -144,14 +146,7 @@ export class KeyModel {
     this.shown.value = pair;
   }
 
-  #take({ kvs, header }: RangeResponse): void {
-    this.#update(kvs?.[0], header.revision);
-  }
-
-  /** Takes the key's state at a revision. The watch and a response can overtake each other. */
-  #update(pair: Pair | undefined, revision = '0'): void {
-    if (Number(revision) <= this.#revision) return;
-    this.#revision = Number(revision);
+  #update(pair: Pair | undefined): void {
     if (pair?.mod_revision === this.newest.value?.mod_revision) return;
     this.newest.value = pair;
     const isEditing = this.#draft !== undefined || this.savingCount.value > 0;
@@ -182,15 +177,20 @@ export class KeyModel {
 
   /** Reads the key, and returns the revision from which to watch it. */
   async #reload(signal: AbortSignal): Promise<string> {
-    this.#take(await readGateway<RangeResponse>('kv/range', { key: this.#key }, signal));
-    return String(this.#revision + 1);
+    const { kvs = [], header } = await this.#read(signal);
+    this.#update(kvs[0]);
+    return String(Number(header.revision ?? 0) + 1);
+  }
+
+  #read(signal: AbortSignal): Promise<RangeResponse> {
+    return readGateway<RangeResponse>('kv/range', { key: this.#key }, signal);
   }
 }
 
 /** Creates a key. @throws Error if it already exists */
-export async function create(path: Uint8Array, value: Uint8Array): Promise<void> {
+export function create(path: Uint8Array, value: Uint8Array): Promise<void> {
   const key = toBase64(path);
-  await write(key, '0', { request_put: { key, value: toBase64(value) } });
+  return write(key, '0', { request_put: { key, value: toBase64(value) } });
 }
 
 /** Returns true if a key exists and has this value. @throws ApiError */
@@ -213,21 +213,16 @@ export function valueBytes({ value }: Pair): Uint8Array {
   return fromBase64(value);
 }
 
-/**
- * Runs a write if the key still has this mod revision, and returns the key as the write left it.
- * 0 means that the key must not exist.
- */
-async function write(key: string, revision: string, change: object): Promise<RangeResponse> {
+/** Runs a write if the key still has this mod revision. 0 means that the key must not exist. */
+async function write(key: string, revision: string, success: object): Promise<void> {
   const compare = { key, target: 'MOD', result: 'EQUAL', mod_revision: revision };
-  const read = { request_range: { key } };
-  const { succeeded, header, responses } = await callGateway<{
-    header: RangeResponse['header'];
+  const failure = { request_range: { key } };
+  const response = await callGateway<{
     succeeded?: boolean;
-    responses: { response_range?: RangeResponse }[];
-  }>('kv/txn', { compare: [compare], success: [change, read], failure: [read] });
-  const kvs = responses.at(-1)?.response_range?.kvs ?? [];
-  if (succeeded === true) return { header, kvs };
-  const [now] = kvs;
+    responses?: [{ response_range: RangeResponse }];
+  }>('kv/txn', { compare: [compare], success: [success], failure: [failure] });
+  if (response.succeeded === true) return;
+  const [now] = response.responses?.[0].response_range.kvs ?? [];
   if (revision === '0') throw new Error('The key already exists.');
   if (now === undefined) throw new Error('Conflict: another client deleted the key.');
   throw new Error(`Conflict: another client wrote the key at revision ${now.mod_revision}.`);

@@ -6,7 +6,6 @@ import { AuthAction } from '../../../include/kvstore.ts';
 import {
   blockWebSockets,
   countOpen,
-  hold,
   needsBrowser,
   openBrowser,
   openPage,
@@ -91,48 +90,25 @@ await t.test('one node', async (t) => {
     await page.getByText('version 2').waitFor();
   });
 
-  for (const action of ['Save', 'Recreate']) {
-    await t.test(`the slow response to ${action} does not undo a later deletion`, async (t) => {
-      const key = `raced-${action}`;
-      await client.put(key, '');
-      const page = await openPage(t, browser, `${address}#keys?key=${key}`);
-      await page.getByLabel('Value').fill('saved');
-      const notice = page.getByText('This key has been deleted.');
-      if (action === 'Recreate') await client.delete(key);
-      const { held } = await hold(page, '**/kv/txn');
-      await button(page, action).click();
-      const route = await held;
+  await t.test("a save's slow read does not undo a change that the watch has shown", async (t) => {
+    await client.put('raced', '');
+    const page = await openPage(t, browser, `${address}#keys?key=raced`);
+    await page.getByLabel('Value').fill('saved');
+    const held = Promise.withResolvers();
+    await page.route('**/kv/range', async (route) => {
+      const { key, range_end } = route.request().postDataJSON();
+      if (key !== btoa('raced') || range_end !== undefined) return route.continue();
       const response = await route.fetch();
-      await notice.waitFor({ state: 'detached' });
-      await client.delete(key);
-      await notice.waitFor();
-      await route.fulfill({ response });
-      await awaitPings(page, 2);
-      t.equal(await notice.count(), 1);
+      held.resolve(() => route.fulfill({ response }));
     });
-  }
-
-  await t.test("a late watch does not take a key back behind the page's own saves", async (t) => {
-    await client.put('late', '');
-    const page = await openPage(t, browser, address);
-    const late = [];
-    await page.routeWebSocket('**/watch', (socket) => {
-      socket.connectToServer().onMessage((message) => {
-        if (`${message}`.includes('"events"')) late.push(() => socket.send(message));
-        else socket.send(message);
-      });
-    });
-    await page.goto(`${address}#keys?key=late`);
-    await page.reload();
-    for (const version of [2, 3]) {
-      await page.getByLabel('Value').fill(`${version}`);
-      await button(page, 'Save').click();
-      await page.getByText(`version ${version}`).waitFor();
-    }
-    await until(() => late.length > 0, { what: "the first save's event" });
-    late[0]();
+    await button(page, 'Save').click();
+    const release = await held.promise;
+    await client.delete('raced');
+    const notice = page.getByText('This key has been deleted.');
+    await notice.waitFor();
+    await release();
     await awaitPings(page, 2);
-    t.equal(await page.getByLabel('Value').inputValue(), '3');
+    t.equal(await notice.count(), 1);
   });
 
   /** Starts a search, and returns its first request, which has not been sent yet. */
