@@ -6,10 +6,8 @@
  * through the optional package koffi. Without that package or without glibc, nothing is trimmed.
  */
 
-import { fsyncSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { type Clock, createSystemClock } from '../../base/clock.ts';
-import { codeOf } from '../../base/errors.ts';
 import { anonymousBytes } from '../../base/memory-use.ts';
 
 /** Milliseconds between trims. */
@@ -46,28 +44,7 @@ async function loadMallocTrim(): Promise<MallocTrim | undefined> {
   if (process.platform !== 'linux') return undefined;
   const { default: koffi } = await import('koffi');
   const libc = koffi.load('libc.so.6');
-  avoidDeadlockAtExit(libc.func('void _exit(int status)'));
   return promisify<number, number>(libc.func('int malloc_trim(size_t pad)').async);
-}
-
-/**
- * koffi's native exit handler syncs stderr, and deadlocks if that fails. A member whose log is on a
- * failed disk would then neither serve nor exit, so it skips the native handlers in that case.
- */
-function avoidDeadlockAtExit(exitAtOnce: (code: number) => void): void {
-  process.on('exit', (code) => {
-    if (isStderrBroken()) exitAtOnce(code);
-  });
-}
-
-function isStderrBroken(): boolean {
-  try {
-    fsyncSync(2);
-    return false;
-  } catch (error) {
-    // Pipes, sockets and terminals cannot be synced.
-    return codeOf(error) !== 'EINVAL';
-  }
 }
 
 /** The process that keepTrimming measures and trims. */
