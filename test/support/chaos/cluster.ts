@@ -96,7 +96,8 @@ export class Cluster {
       : undefined;
     this.nodes = endpoints.map((endpoint, id) => {
       const serve = deployment.serveArgs(id, this.homeOf(id));
-      const flags = [`--log-entries-kept=${logEntriesKept}`];
+      // The checks need every revision, which `compact` would discard while a disk is full.
+      const flags = ['--when-full=reject', `--log-entries-kept=${logEntriesKept}`];
       flags.push(`--memory-limit-bytes=${DEPLOYED_MEMORY_MIB * 2 ** 20}`);
       if (isDelayed) flags.push(`--bind=${network.addresses[id]}:${ports[id]!.bound}`);
       const command = [...this.#capMemory(id), ...network.enter(id), binary, ...serve, ...flags];
