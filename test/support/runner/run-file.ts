@@ -8,7 +8,7 @@ import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import { CPU_TIME_FD } from './cpu-time.ts';
 import { readTap, watchFailures } from './read-tap.ts';
-import { nodeFlagsOf } from './suites.ts';
+import { EXTENDED, nodeFlagsOf, suiteOf } from './suites.ts';
 
 const START_FILE = join(import.meta.dirname, 'start-file.ts');
 
@@ -17,6 +17,9 @@ const TAP_TIMEOUT_SECONDS = 300;
 
 /** A file is killed after this time. tap's own timeout cannot fire while a test spins. */
 const FILE_MS_MAX = 25 * 60_000;
+
+/** The same for the extended suite, whose memory test alone takes longer than that. */
+const EXTENDED_FILE_MS_MAX = 90 * 60_000;
 
 /** Lines of output shown for a file that failed without a failed assertion. */
 const TAIL_LINES = 30;
@@ -86,11 +89,12 @@ export async function runFile(
     onFailure(text);
   });
   createInterface(pipes[0]!).on('line', onLine);
+  const limitMs = suiteOf(path) === EXTENDED ? EXTENDED_FILE_MS_MAX : FILE_MS_MAX;
   const timer = setTimeout(() => {
     signalGroup(child, 'SIGKILL');
     // A process that the test left behind may hold the pipes open.
     for (const pipe of pipes) pipe.destroy();
-  }, FILE_MS_MAX);
+  }, limitMs);
   const [code, signal] = await once(child, 'close');
   clearTimeout(timer);
   running.delete(child);
